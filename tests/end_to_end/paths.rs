@@ -53,7 +53,7 @@ fn a_write_is_followed_to_the_link_that_drops_it_after_one_replay() {
     assert_eq!(said.matches("replaying the run").count(), 1, "{said}");
     assert_has(
         &said,
-        &["n1 had synced it in log; it had not been seen at n2", "which did not read it: the link was cut"],
+        &["n1 had written it to a file; it had not been seen at n2", "which did not read it: the link was cut"],
     );
     assert_has(&said, &["the write had not been seen at n2", "A replay without 1 other fault"]);
     let again = system.run("explain", 0);

@@ -13,6 +13,7 @@
 //! - `outage`: who led while nothing succeeded, and what the errors were.
 //! - `crash`: the restarts, disk faults and file operations before a violation.
 //! - `path`: the messages and files that had a write, from the timeline of a replay.
+//! - `relevance`: the faults that matter.
 //! - `race`: the pauses of threads before a violation.
 //! - `violation`, `moment`, `proof`: the explanations.
 //! - `text`: an explanation for the terminal.
@@ -30,6 +31,7 @@ mod path;
 mod proof;
 mod race;
 mod records;
+mod relevance;
 mod sign;
 #[cfg(test)]
 mod tests;
@@ -173,42 +175,44 @@ impl Explanation {
             explanation.proof = Some(Proof::new(run, results, outage));
             return Ok(explanation);
         };
+        explanation.add_violation(run, results, (checker, violation), name);
+        Ok(explanation)
+    }
+
+    fn add_violation(&mut self, run: &Run, results: &Results, (checker, violation): (&str, &Violation), name: &str) {
         let outage = decisive_outage(run, results, Some(violation));
         let evidence = Evidence::read(&run.dir, results);
         let accusation = evidence.find(checker, violation);
         let node = accusation.and_then(|it| it.origin.node.as_deref());
-        explanation.timeline = Paths::read(run, Some(violation));
-        explanation.needed =
+        self.timeline = Paths::read(run, Some(violation));
+        self.needed =
             read_json::<NeededFaults>(&run.dir.needed_faults()).ok().filter(|it| Some(&it.subject) == accusation);
         let explained = with_records(run, &moments(violation), |records| {
             let mut explained = ExplainedViolation::at_node(records, checker, violation, node, outage);
             explained.said = accusation.map(|it| violation::said(&it.origin, violation)).unwrap_or_default();
             explained.node.iter_mut().for_each(|node| node.role = run.role_of(&node.name).map(str::to_owned));
-            let losses = Vec::from_iter(explanation.timeline.iter().flat_map(Paths::losses));
-            explanation.needed.iter().for_each(|needed| explained.keep_faults(records, violation, needed, &losses));
+            let losses = Vec::from_iter(self.timeline.iter().flat_map(Paths::losses));
+            self.needed.iter().for_each(|needed| explained.keep_faults(records, violation, needed, &losses));
             explained.faults.iter_mut().for_each(|fault| fault.add_leader(records));
             // A request that was executed twice has nothing to do with what a restart has left in the files.
-            if !explanation.timeline.as_ref().is_some_and(Paths::has_repeat) {
-                explanation.crash = Crash::of(run, records, violation, &explained, accusation);
+            if !self.timeline.as_ref().is_some_and(Paths::has_repeat) {
+                self.crash = Crash::of(run, records, violation, &explained, accusation);
             }
-            if let Some(fault) = explanation.crash.as_ref().and_then(Crash::proved_fault) {
-                explained.needless.retain(|id| *id != fault.id);
-                let listed = explained.faults.extract_if(.., |listed| listed.id == fault.id).last();
-                explained.faults.insert(0, listed.unwrap_or_else(|| fault.clone()));
+            if let Some(crash) = self.crash.as_ref().filter(|it| self.needed.is_some() || it.replays.is_some()) {
+                explained.put_first(records, crash);
             }
             explained
         });
-        for path in explanation.timeline.iter_mut().flat_map(|timeline| &mut timeline.paths) {
+        for path in self.timeline.iter_mut().flat_map(|timeline| &mut timeline.paths) {
             path.steps.retain(|step| step.fault.is_none_or(|id| !explained.needless.contains(&id)));
         }
-        explanation.race = Race::of(run, violation);
+        self.race = Race::of(run, violation);
         // Without one pause, all later ones differ.
-        let is_reducible = run.test.as_ref().is_some_and(|test| test.deterministic) && explanation.race.is_none();
-        explanation.reducible = accusation.filter(|_| is_reducible && !explained.is_before_faults).cloned();
-        explanation.commands = commands(run, name, &explained);
-        explanation.certain = read_json(&run.dir.certainty()).ok().and_then(|found| certain(&found, run));
-        explanation.violation = Some(explained);
-        Ok(explanation)
+        let is_reducible = run.test.as_ref().is_some_and(|test| test.deterministic) && self.race.is_none();
+        self.reducible = accusation.filter(|_| is_reducible && !explained.is_before_faults).cloned();
+        self.commands = commands(run, name, &explained);
+        self.certain = read_json(&run.dir.certainty()).ok().and_then(|found| certain(&found, run));
+        self.violation = Some(explained);
     }
 
     /// Returns whether replays may find the pauses that cause the violation. Without `has_more_time`, they are tried once.

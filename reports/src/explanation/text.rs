@@ -100,7 +100,7 @@ impl Explanation {
         let mut rows =
             Vec::from_iter(shown.iter().map(|it| CauseRow { name: "likely cause", text: &it.text, is_cause: true }));
         let of_disk = self.crash.as_ref().and_then(|crash| crash.context.as_ref()).filter(|_| shown.is_empty());
-        if shown.is_empty() && replays.is_none() {
+        if shown.is_empty() && replays.is_none() && of_disk.and(self.timeline.as_ref()).is_none() {
             rows.push(CauseRow { name: "likely cause", text: no_cause(violation), is_cause: false });
         }
         let circumstance = circumstance.iter().filter(|_| self.timeline.is_none());

@@ -14,9 +14,8 @@ use harness::{
     checker::{Violation, Witness, WitnessEvent, WitnessOperation, assertions},
     history::{Effect, Fault, Operation, Outcome, Processes},
     runner::PROCESS_LIVENESS,
-    shrink::NeededFaults,
     test::Commands,
-    verdict::Origin,
+    verdict::{Identity, Origin},
 };
 use serde::Serialize;
 use std::cmp::Reverse;
@@ -84,42 +83,6 @@ impl ExplainedViolation {
     /// Explains a violation. If it is an outage, `outage` is its period.
     pub fn new(records: &Records, checker: &str, violation: &Violation, outage: Option<(u64, u64)>) -> Self {
         Self::at_node(records, checker, violation, Origin::of_earlier(checker, violation).node.as_deref(), outage)
-    }
-
-    /// Lists the faults that were enough in a replay, and drops what blames the others. In that replay, a later fault may have done
-    /// the harm of one that was left out. So one stays if a later one is like it, or if it was in force at one of the `losses`.
-    pub(super) fn keep_faults(
-        &mut self,
-        records: &Records,
-        violation: &Violation,
-        needed: &NeededFaults,
-        losses: &[u64],
-    ) {
-        let until = self.time.unwrap_or(u64::MAX);
-        let since = match &violation.witness {
-            Witness::Operations { operations, .. } => operations.iter().map(|it| it.start).min().unwrap_or(0),
-            _ => 0,
-        };
-        let is_replaced = |fault: &&Fault| {
-            let mut later =
-                records.faults.iter().filter(|it| needed.enough.contains(&it.id) && it.started > fault.started);
-            later.any(|it| it.nemesis == fault.nemesis)
-        };
-        let is_harmful = |fault: &&Fault| !fault.links_cut.is_empty() || !fault.nodes_down.is_empty();
-        let at_losses = losses.iter().flat_map(|time| records.in_force((*time, *time))).filter(is_harmful);
-        let mut kept = needed.enough.clone();
-        kept.extend(records.in_force((since, until)).filter(is_replaced).chain(at_losses).map(|fault| fault.id));
-        let (enough, needless): (Vec<_>, Vec<_>) =
-            records.in_force((0, until)).partition(|fault| kept.contains(&fault.id));
-        self.needless = needless.iter().map(|fault| fault.id).collect();
-        self.cause.take_if(|cause| cause.fault.is_some_and(|id| self.needless.contains(&id)));
-        self.faults.retain(|fault| kept.contains(&fault.id));
-        let node = self.node.as_ref().map(|node| node.name.as_str());
-        for fault in enough.into_iter().rev().filter(|_| !needed.is_cut_short) {
-            if self.faults.iter().all(|listed| listed.id != fault.id) {
-                self.faults.push(FaultEffect::new(records, fault, node));
-            }
-        }
     }
 
     /// `origin` is the node on which the violation arose, if it is known.
@@ -209,7 +172,18 @@ pub(super) fn said(origin: &Origin, violation: &Violation) -> Vec<String> {
             lines.push(line);
         }
     }
-    lines.sort_by_key(|line| violation.explanation.iter().rposition(|printed| printed.contains(line)));
+    let place = |line: &str| violation.explanation.iter().rposition(|printed| printed.contains(line));
+    // If a stack follows the message, the last lines are only its outermost frames.
+    if let Identity::Crash { frames, .. } = &origin.identity
+        && let Some(function) = frames.first().and_then(|frame| frame.rsplit(['.', ':']).next())
+        && let Some(message) = lines.first().and_then(|line| place(line))
+        && let Some(distance) =
+            violation.explanation[message + 1..].iter().position(|it| it.contains(&format!("{function}(")))
+    {
+        lines.retain(|line| place(line) <= Some(message + distance));
+        lines.push(violation.explanation[message + 1 + distance].trim());
+    }
+    lines.sort_by_key(|line| place(line));
     lines.into_iter().map(str::to_owned).collect()
 }
 

@@ -48,7 +48,7 @@ pub fn timeline(run: &Run, evidence: Evidence) -> Markup {
         p.hint { "Blue: ok. Orange: fail. Vermilion, fading to an arrow: unknown, it may take effect at any later time or never. "
             @if !evidence.context.is_empty() { "Grey: other operations of the key. " }
             (arrows(evidence, &timeline))
-            @if !names.is_empty() { " Faults in force: " (names.join("; ")) "." }
+            @if !names.is_empty() { " Faults in this period: " (names.join("; ")) "." }
             @if timeline.left_out > 0 { " " (plural(timeline.left_out as u64, "more is", "more are")) " not drawn; results.json has them." } }
     }
 }

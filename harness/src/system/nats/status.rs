@@ -46,7 +46,9 @@ fn status(report: &Value) -> NodeStatus {
     // The replicas are the other servers. A server without others has no cluster.
     let leader = stream["cluster"]["leader"].as_str();
     let is_other = |leader| stream["cluster"]["replicas"].as_array().into_iter().flatten().any(|r| r["name"] == leader);
-    let leads = stream["cluster"].is_null() || leader.is_some_and(|leader| !is_other(leader));
+    // A server that has just started takes its copy for the only one.
+    let is_starting = !report["meta_cluster"].is_null() && stream["cluster"]["replicas"][0].is_null();
+    let leads = !is_starting && (stream["cluster"].is_null() || leader.is_some_and(|leader| !is_other(leader)));
     let last = stream["state"]["last_seq"].as_u64().unwrap_or_default();
     NodeStatus {
         role: if leads { "leader" } else { "follower" }.to_owned(),
@@ -74,6 +76,8 @@ mod tests {
         assert_eq!(report(json!({"leader": "n3", "replicas": others})).role, "follower");
         assert_eq!(report(json!({"replicas": others})).role, "follower");
         assert_eq!(report(Value::Null).role, "leader");
+        let starting = json!([{"stream_detail": [{"name": "KV", "cluster": {"leader": "n1"}}]}]);
+        assert_eq!(status(&json!({"meta_cluster": {}, "account_details": starting})).role, "follower");
         assert_eq!(status(&json!({"server_id": "NA"})).role, "follower");
     }
 }

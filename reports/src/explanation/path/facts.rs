@@ -4,7 +4,7 @@ use super::{
     inquiry::Scene,
     steps::{loss, unread},
     subject::Subject,
-    trail::{FileCopy, Trail},
+    trail::{FileCopy, Removal, Trail},
 };
 use crate::text::{at, at_exactly, clip, listed, plural};
 use harness::{
@@ -14,6 +14,7 @@ use harness::{
 use std::collections::{BTreeMap, BTreeSet};
 
 const LISTED_MAX: usize = 3;
+const PAIRS_MAX: usize = 20;
 const LETTERS_MAX: usize = 60;
 
 pub(super) struct Facts<'a> {
@@ -54,6 +55,10 @@ impl Facts<'_> {
         self.trail.sightings().filter(|seen| seen.party == party && seen.time >= since).map(|seen| seen.time).min()
     }
 
+    fn goes_down(&self, node: Party, since: u64) -> bool {
+        self.scene.records.life(self.name(node)).down.iter().any(|(time, _)| (since..=self.scene.until).contains(time))
+    }
+
     fn requests(&self) -> Vec<Party> {
         let of_clients = self.trail.sent.iter().filter(|sent| sent.seen.party == Party::Clients);
         of_clients.filter_map(|sent| self.scene.receiver(sent)).filter(|party| *party != Party::Clients).collect()
@@ -64,17 +69,25 @@ impl Facts<'_> {
     }
 
     /// One request has become two records of a log. A log of pages has each value many times, so that counts only if each record
-    /// has had its own message, or if most of the followed writes are there once.
-    pub fn repeat(&self, all: &[Facts]) -> Option<String> {
+    /// has had its own message, or if most of the followed writes are there once. Returns its time and sentences.
+    pub fn repeat(&self, all: &[Facts]) -> Option<(u64, String)> {
         let [entry] = self.requests()[..] else { return None };
         self.subject.operation.filter(|_| self.is_clear() && !self.scene.case.is_missing)?;
         let mut last = BTreeMap::<_, &FileCopy>::new();
-        let (first, second) = self.trail.copies.iter().filter(|copy| copy.is_in_log).find_map(|copy| {
-            let first = last.insert((copy.seen.party, &copy.path), copy)?;
-            let is_same_file = first.file == copy.file && first.range.start < copy.range.start;
-            (is_same_file && first.exists_at(copy.seen.time) && first.seen.time < copy.seen.time)
-                .then_some((first, copy))
-        })?;
+        let in_logs = self.trail.copies.iter().filter(|copy| copy.is_in_log);
+        let pairs = in_logs.filter_map(|copy| Some([last.insert((copy.seen.party, &copy.path), copy)?, copy]));
+        let (time, text) =
+            pairs.take(PAIRS_MAX).find_map(|pair| Some((pair[1].seen.time, self.second_record(pair, all)?)))?;
+        Some((time, format!("A client sent `{}` once, to {}, but {text}", self.subject.title, self.name(entry))))
+    }
+
+    fn second_record(&self, [first, second]: [&FileCopy; 2], all: &[Facts]) -> Option<String> {
+        // A node rightly writes a record again that it has lost or cut off. A checkpoint replaces the whole log.
+        let is_in_new_log = match first.end.as_ref().filter(|(end, _)| end.time <= second.seen.time) {
+            None if first.file == second.file && first.range.start < second.range.start => false,
+            Some((_, Removal::Deleted)) => true,
+            _ => return None,
+        };
         let node = second.seen.party;
         let appends = self.appends(node, &second.path).len();
         let arrivals = Vec::from_iter(self.trail.arrivals(node));
@@ -82,20 +95,18 @@ impl Facts<'_> {
         let is_unusual =
             2 * all.iter().filter(|other| other.appends(node, &second.path).len() == 1).count() > all.len();
         let origin = match between {
-            Some((_, sent)) if appends <= arrivals.len() || is_unusual => {
+            Some((_, sent)) if appends <= arrivals.len() && !is_in_new_log || is_unusual => {
                 format!(
                     "In between, it got it from {}, which sent it at {}.",
                     self.scene.label(sent),
                     at_exactly(sent.time)
                 )
             }
-            None if is_unusual => "No message was seen to bring it there in between.".to_owned(),
+            None if is_unusual && !is_in_new_log => "No message was seen to bring it there in between.".to_owned(),
             _ => return None,
         };
         Some(format!(
-            "A client sent `{}` once, to {}, but {} appended it to {} at {} and again at {}. {origin}",
-            self.subject.title,
-            self.name(entry),
+            "{} appended it to {} at {} and again at {}. {origin}",
             self.name(node),
             second.path,
             at_exactly(first.seen.time),
@@ -114,6 +125,8 @@ impl Facts<'_> {
             let unsynced =
                 BTreeSet::from_iter(copies.clone().map(|copy| &copy.path).filter(|path| !synced.contains(path)));
             let stage = match copies.clone().next() {
+                // Syncs matter only at a node that goes down.
+                Some(_) if !self.goes_down(node, operation.call_time) => Stage::Stored,
                 Some(_) => Stage::Written { unsynced: files(unsynced), synced: files(synced) },
                 None if self.first_at(node, 0).is_some_and(|first| first <= time) => Stage::Received,
                 // A spare node may not have joined yet.
@@ -145,7 +158,10 @@ impl Facts<'_> {
         let sent = self.trail.last_exchange()?;
         let to = self.scene.label_at(sent.read?.1, sent.seen.time);
         let from = self.scene.label(&sent.seen);
-        Some(format!("The last messages with its value began at {}, when {from} sent it to {to}.", at(sent.seen.time)))
+        Some(format!(
+            "The last messages with its value began at {}, with one from {from} to {to}. They need not be the write itself.",
+            at(sent.seen.time)
+        ))
     }
 
     /// Names a message to each node at which the write was never seen.
@@ -194,10 +210,12 @@ impl Facts<'_> {
             return Some(format!("{start}, the write had not been seen there."));
         };
         let of_nodes = self.trail.arrivals(party).filter(|(_, sent)| ![Party::Clients, party].contains(&sent.party));
-        let arrival = match of_nodes.min_by_key(|(time, _)| *time) {
+        let arrival = match of_nodes.filter(|(time, _)| *time <= answer.end).min_by_key(|(time, _)| *time) {
             Some((time, sent)) => {
                 let during = if time > answer.start { ", during that request" } else { "" };
-                format!("from {}, at {}{during}", self.name(sent.party), at_exactly(time))
+                let earlier =
+                    if first < time { format!("at {}, and again ", at_exactly(first)) } else { String::new() };
+                format!("{earlier}from {}, at {}{during}", self.name(sent.party), at_exactly(time))
             }
             None if self.requests().contains(&party) && self.nodes().count() > 1 => {
                 "from a client, but visibly from no node".to_owned()
@@ -268,6 +286,7 @@ fn files(paths: BTreeSet<&String>) -> Option<String> {
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Stage {
     Written { unsynced: Option<String>, synced: Option<String> },
+    Stored,
     Received,
     Unseen,
 }
@@ -280,6 +299,7 @@ impl Stage {
                 let unsynced = unsynced.iter().map(|files| format!("written it to {files} without a sync"));
                 format!("{nodes} had {}", Vec::from_iter(synced.chain(unsynced)).join(", and "))
             }
+            Stage::Stored => format!("{nodes} had written it to a file"),
             Stage::Received => format!("{nodes} had received it"),
             Stage::Unseen => format!("it had not been seen at {nodes}"),
         }

@@ -104,7 +104,10 @@ impl Inquiry {
     /// Returns the time up to which a replay has to be like the run.
     pub fn until(&self) -> u64 {
         let missed = self.with_case(|_, case| case.answer.as_ref().filter(|_| case.is_missing).map(|it| it.end));
-        let of_violation = self.violation.as_ref().and_then(|violation| violation.time);
+        // An operation of the witness may end after the answer that cannot be right.
+        let last_end = self.with_case(|_, case| case.witness.iter().filter_map(|it| it.end).max());
+        let of_violation =
+            self.violation.as_ref().and_then(|violation| violation.time).map(|time| time.max(last_end.unwrap_or(0)));
         self.stuck.map(|(_, time)| time).or(missed).or(of_violation).unwrap_or(u64::MAX)
     }
 
@@ -242,11 +245,12 @@ pub(super) fn sources(replay: &RunDir, stacks: impl Iterator<Item = u64>) -> BTr
 }
 
 impl Scene<'_> {
-    /// Returns the path of each string. Of the writes, a repeated one stands alone.
+    /// Returns the path of each string. Of the writes, the first repeated one stands alone.
     fn paths(&self, subjects: &[Subject], trails: &[Trail], replay: &RunDir) -> Vec<Path> {
         let mut chosen =
             Vec::from_iter(subjects.iter().zip(trails).map(|(subject, trail)| Facts { scene: self, subject, trail }));
-        let repeat = chosen.iter().enumerate().find_map(|(position, it)| Some((position, it.repeat(&chosen)?)));
+        let repeats = chosen.iter().enumerate().filter_map(|(position, it)| Some((it.repeat(&chosen)?, position)));
+        let repeat = repeats.min().map(|((_, text), position)| (position, text));
         if let Some((position, _)) = repeat {
             chosen = vec![chosen.swap_remove(position)];
         } else if let Some(first) = subjects.first().and_then(|subject| subject.operation) {

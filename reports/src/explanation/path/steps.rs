@@ -7,6 +7,7 @@ use super::{
     trail::{FileCopy, Removal, Sighting, Trail, Transfer},
 };
 use crate::{
+    explanation::sign::Answer,
     fault_row::named,
     text::{at, at_exactly, clip, count, duration},
 };
@@ -14,7 +15,7 @@ use harness::{
     history::{Effect, Outcome},
     timeline::Party,
 };
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// A process has at most so many steps of one kind for each receiver or file, and so many again in the last exchange.
 const REPEATS_MAX: usize = 2;
@@ -50,7 +51,13 @@ impl<'a> Steps<'a> {
         for seen in &trail.prints {
             steps.add(Kind::Print, seen, "", format!("{} printed it", scene.label(seen)));
         }
-        for (copy, seen, removal) in trail.losses() {
+        // Nodes remove old records all the time.
+        let shows_removals = scene.case.is_missing || subject.operation.is_none();
+        let losses = trail.losses().filter(|(.., removal)| shows_removals || removal.is_by_disk());
+        let mut told = BTreeSet::new();
+        for (copy, seen, removal) in
+            losses.filter(|(copy, seen, _)| told.insert((seen.party, seen.time, copy.path.clone())))
+        {
             steps.add(Kind::Loss, seen, &copy.path, loss(scene.parties.name(seen.party), &copy.path, removal));
         }
         let times = || steps.steps.iter().map(|(step, _)| step.time);
@@ -92,11 +99,11 @@ impl<'a> Steps<'a> {
         if let Some((last, _)) =
             self.steps.iter_mut().rev().take(2).find(|(it, _)| it.time == seen.time && it.kind == kind)
             && last.from.as_deref() == from
-            && (kind != Kind::Loss || last.text == text)
+            && kind != Kind::Loss
             // All steps of the set-up have the time 0.
             && seen.time > 0
         {
-            last.times += u32::from(kind != Kind::Loss);
+            last.times += 1;
             return None;
         }
         let repeats =
@@ -182,13 +189,13 @@ impl<'a> Steps<'a> {
             .iter()
             .filter(|_| case.witness.len() <= ANSWERS_MAX)
             .filter(|it| it.outcome == Outcome::Ok.name());
-        let others = others.filter_map(|it| Some((it.end?, records.answered_by(it), &it.text)));
-        for (time, node, text) in case.answer.iter().map(|it| (it.end, it.node, &it.text)).chain(others) {
+        let others = others.filter_map(|it| Answer::of(records, it));
+        for Answer { end: time, node, text, .. } in case.answer.iter().cloned().chain(others) {
             add(
                 time,
                 Kind::Answer,
                 node,
-                format!("{} answered `{}`", node.unwrap_or("the system"), clip(text, LETTERS_MAX)),
+                format!("{} answered `{}`", node.unwrap_or("the system"), clip(&text, LETTERS_MAX)),
             );
         }
     }
@@ -211,8 +218,9 @@ impl<'a> Steps<'a> {
             }
         }
         for (node, span) in records.leaderships() {
-            if records.last_leader(span.start).is_some_and(|(former, _)| former != node) {
-                add(span.start, Some(node), format!("{node} was seen as the leader"), None);
+            let has_led = records.leaderships().any(|(other, earlier)| other == node && earlier.end == span.start);
+            if !has_led && records.last_leader(span.start).is_some_and(|(former, _)| former != node) {
+                add(span.start, Some(node), format!("{node} reported that it leads"), None);
             }
         }
     }
