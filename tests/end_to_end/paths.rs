@@ -122,7 +122,60 @@ serve(answer)
 
 #[test]
 #[ignore = "needs a sandbox and Python"]
-fn a_hanging_command_is_shown_with_the_connection_that_its_peer_has_forgotten() {
+fn a_fault_is_not_hidden_because_a_later_one_could_have_done_its_harm() {
+    let system = super::commands::machine(
+        "",
+        &[
+            ("serial_driver_write", "mkdir \"$WHITEWATER_NOTES/once\" && echo 1 > value; sleep 0.2"),
+            ("eventually_check", "grep -q 1 value"),
+        ],
+    );
+    let power = |start| {
+        format!("nemesis = 'power', kind = 'whole', sync = 0, nodes = ['n1'], start = '{start}', duration = '100ms'")
+    };
+    let system = system.faults(&[&power("500ms"), &power("1s500ms")]);
+    system.simulate("--schedule faults.toml --time-limit 2s", 1);
+    let said = system.run("explain --budget 20m", 0);
+    assert_has(&said, &["a replay with episode 2 alone: the violation is there", "faults power whole n1 (0.50"]);
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_connection_with_tls_is_named() {
+    let server = r#"
+import ssl
+listener = socket.create_server(("", 7443))
+plain = socket.create_connection(("127.0.0.1", 7443))
+threading.Thread(target=lambda: ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).wrap_socket(plain, server_hostname="n1"), daemon=True).start()
+serve(in_memory())
+"#;
+    let system = SmallSystem::new(server);
+    system.simulate("--nemesis none --time-limit 500ms", 0);
+    assert_has(&system.run("explain --follow secret --budget 20m", 0), &["Some connections use TLS"]);
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn an_outage_is_shown_with_the_connection_that_its_peer_has_forgotten() {
+    let server = r#"
+import functools
+link = functools.cache(lambda: socket.create_connection((HOSTS[0], PORT)).makefile("rw"))
+def forward(request):
+    print(json.dumps(request), file=link(), flush=True)
+    return json.loads(link().readline())
+serve(on_disk() if NAME == "n1" else forward)
+"#;
+    let system = SmallSystem::new(server)
+        .node("fail_over = '1s'")
+        .faults(&["nemesis = 'power', kind = 'whole', sync = 0, nodes = ['n1'], start = '1s', duration = '5s'"]);
+    system.simulate("--nodes 3 --schedule faults.toml --time-limit 6s --recovery 1s", 3);
+    let said = system.run("explain --budget 20m", 0);
+    assert_has(&said, &["on n2 ", "port 7000 of n1, which that side no longer had"]);
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_hanging_command_is_shown_with_its_call_and_its_last_request() {
     let server =
         "import socket\ns = socket.create_server(('', 7000))\nheld = []\nwhile True:\n    held.append(s.accept())";
     let description = "node = { command = ['python3', 'server.py'], ready = 'tcp:7000' }\ntest.commands = 'commands'";
@@ -131,13 +184,11 @@ fn a_hanging_command_is_shown_with_the_connection_that_its_peer_has_forgotten() 
     let name = "commands/serial_driver_wait.py";
     let script = "#!/usr/bin/env python3\nimport os, socket\nif not os.path.exists('/tmp/ran'):\n    exit(open('/tmp/ran', 'w').close())\n\
                   s = socket.socket()\nif s.connect_ex(('n1', 7000)):\n    exit()\ns.send(b'BLPOP jobs')\ns.recv(1)";
-    let system = system
-        .file(name, script)
-        .faults(&["nemesis = 'power', kind = 'whole', sync = 0, nodes = ['n1'], start = '2s', duration = '500ms'"]);
+    let system = system.file(name, script);
     fs::set_permissions(system.folder().join(name), fs::Permissions::from_mode(0o755)).expect("a script");
-    system.simulate("--schedule faults.toml --time-limit 4s", 3);
+    system.simulate("--nemesis none --time-limit 1s", 0);
     let said = system.run("explain --budget 20m", 0);
-    assert_has(&said, &["had waited in recvfrom", "port 7000 of n1, which that side no longer had", "`BLPOP jobs`"]);
+    assert_has(&said, &["had waited in recvfrom", "port 7000 of n1.", "`BLPOP jobs`"]);
 }
 
 #[test]

@@ -6,13 +6,14 @@ use super::{
 };
 use harness::{
     checker::{Violation, Witness},
-    history::Fault,
+    history::{Effect, Fault},
     shrink::NeededFaults,
 };
 
 impl ExplainedViolation {
     /// Lists the faults that were enough in a replay, and drops what blames the others. In that replay, a later fault may have done
-    /// the harm of one that was left out. So one stays if a later one is like it, or if it was in force at one of the `losses`.
+    /// the harm of one that was left out. So one stays if a later one is like it or hits its node meanwhile, or if it was in
+    /// force at one of the `losses`.
     pub(super) fn keep_faults(
         &mut self,
         records: &Records,
@@ -28,7 +29,10 @@ impl ExplainedViolation {
         let is_replaced = |fault: &&Fault| {
             let mut later =
                 records.faults.iter().filter(|it| needed.enough.contains(&it.id) && it.started > fault.started);
-            later.any(|it| it.nemesis == fault.nemesis)
+            let overlaps = |it: &Fault| {
+                fault.healed.is_none_or(|end| Some(end) >= it.started) && it.nodes.iter().any(|node| hits(fault, node))
+            };
+            later.any(|it| it.nemesis == fault.nemesis || fault.evidence.effect == Effect::Installed && overlaps(it))
         };
         let is_harmful = |fault: &&Fault| !fault.links_cut.is_empty() || !fault.nodes_down.is_empty();
         let at_losses = losses.iter().flat_map(|time| records.in_force((*time, *time))).filter(is_harmful);

@@ -82,7 +82,7 @@ fn outage(outage: &Outage) -> Markup {
         dt { "Leader" }
         dd { (outage.who_led()) }
         dt { "Errors" }
-        dd { (outage.what_failed()) }
+        dd { (prose(&outage.what_failed())) }
     }
 }
 
@@ -95,7 +95,7 @@ fn proof(proof: &Proof) -> Markup {
         }
         @if !proof.missing.is_empty() {
             dt { "Never seen" }
-            dd { a href="#coverage" { (proof.missing.join(" · ")) } }
+            dd { a href="#coverage" { (prose(&proof.missing.join(" · "))) } }
         }
     }
 }

@@ -20,7 +20,7 @@ pub fn section(run: &Run) -> Markup {
             h2 { "What the run proves" }
             (served(results))
             p { (results.coverage.len() - never.len()) " of " (results.coverage.len()) " situations came up."
-                @if !never.is_empty() { " About what did not, the verdict says nothing: " (never.join(", ")) "." } }
+                @if !never.is_empty() { " About what did not, the verdict says nothing: " (super::prose(&never.join(", "))) "." } }
             @if never.len() < results.coverage.len() {
                 details open[results.coverage.len() <= UNFOLDED && never.is_empty()] {
                     summary { "Every situation" }
@@ -78,7 +78,7 @@ fn situations(results: &Results, previous: Option<&Previous>) -> Markup {
         div.scroll { table {
             thead { tr { th { "Situation" } th.number { "How often" } @if previous.is_some() { th.number { "Last valid run" } } th { "Counted" } } }
             tbody { @for situation in &results.coverage { tr {
-                td { (crate::glossary::situation(&situation.name)) }
+                td { (super::prose(&crate::glossary::situation(&situation.name))) }
                 (times(situation.count))
                 @if let Some(previous) = previous { (times(before(situation, previous))) }
                 td { (super::prose(&situation.summary)) }

@@ -61,7 +61,7 @@ pub fn page(state: &State, folder: &Path, coverage: Option<&super::functions::Co
         @if !state.coverage.discoveries().is_empty() { (chart(state)) }
         h2 { @if state.has_open_finding() { "Not reached yet" } @else { "Never reached" } }
         @for (what, names) in ["Faults", "Workloads", "Situations"].into_iter().zip(state.coverage.unreached()) {
-            p { b { (what) ": " } @if names.is_empty() { "none" } @else { (Vec::from_iter(names.iter().map(|name| glossary::situation(name))).join(", ")) } }
+            p { b { (what) ": " } @if names.is_empty() { "none" } @else { (prose(&Vec::from_iter(names.iter().map(|name| glossary::situation(name))).join(", "))) } }
         }
         @if !state.untested_variants().is_empty() { p { b { "Variants: " } (state.untested_variants().join(", ")) } }
         h2 { "Tried" }

@@ -55,8 +55,13 @@ impl Facts<'_> {
         self.trail.sightings().filter(|seen| seen.party == party && seen.time >= since).map(|seen| seen.time).min()
     }
 
-    fn goes_down(&self, node: Party, since: u64) -> bool {
-        self.scene.records.life(self.name(node)).down.iter().any(|(time, _)| (since..=self.scene.until).contains(time))
+    fn has_downtime(&self, since: u64) -> bool {
+        self.scene
+            .records
+            .lives
+            .iter()
+            .flat_map(|life| &life.down)
+            .any(|(time, _)| (since..=self.scene.until).contains(time))
     }
 
     fn requests(&self) -> Vec<Party> {
@@ -125,8 +130,8 @@ impl Facts<'_> {
             let unsynced =
                 BTreeSet::from_iter(copies.clone().map(|copy| &copy.path).filter(|path| !synced.contains(path)));
             let stage = match copies.clone().next() {
-                // Syncs matter only at a node that goes down.
-                Some(_) if !self.goes_down(node, operation.call_time) => Stage::Stored,
+                // Syncs matter only if a node goes down.
+                Some(_) if !self.has_downtime(operation.call_time) => Stage::Stored,
                 Some(_) => Stage::Written { unsynced: files(unsynced), synced: files(synced) },
                 None if self.first_at(node, 0).is_some_and(|first| first <= time) => Stage::Received,
                 // A spare node may not have joined yet.

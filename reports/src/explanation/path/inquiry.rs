@@ -224,14 +224,18 @@ fn is_start_of_tls(bytes: &[u8]) -> bool {
 
 /// Returns the processes that hang if the failure is a hang, a deadlock or an outage, and a time at which they do.
 fn stuck(run: &Run, violation: Option<&Violation>) -> Option<(Stuck, u64)> {
-    let results = run.results.as_ref().filter(|results| violation.is_some() || Exit::of(results) == Exit::Gate)?;
+    let results = run.results.as_ref()?;
+    let has_failed = violation.is_some() || Exit::of(results) == Exit::Gate;
     let ends = Evidence::read(&run.dir, results).ends;
     let mut hung = ends.iter().filter(|end| matches!(end.facts.manner, Manner::Hang | Manner::Deadlock));
     let is_subject = |time: u64| violation.is_none_or(|it| it.time.is_some_and(|seen| seen.abs_diff(time) < KILL_TIME));
-    if let Some(end) = hung.find(|end| end.facts.excuse().is_none() && is_subject(end.time)) {
+    // A valid run remarks on a command that had to be stopped.
+    if let Some(end) = hung.find(|end| (end.facts.excuse().is_none() || !has_failed) && is_subject(end.time)) {
         return Some((Stuck::Family(end.process), end.time));
     }
-    decisive_outage(run, results, violation).map(|(start, end)| (Stuck::Nodes { outage: start }, start.midpoint(end)))
+    decisive_outage(run, results, violation)
+        .filter(|_| has_failed)
+        .map(|(start, end)| (Stuck::Nodes { outage: start }, start.midpoint(end)))
 }
 
 /// Returns the first frames of the program's own code in each stack.
