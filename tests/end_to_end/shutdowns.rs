@@ -38,3 +38,15 @@ fn a_simulation_finds_a_crash_that_a_shell_hides() {
     let system = stopped("SIGTERM", "os.abort()").replace("system.toml", r#"["python3", "-S", "server.py""#, shell);
     assert!(system.simulate(OPTIONS, 1).contains("SIGABRT"));
 }
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_crash_under_a_shell_that_outlives_the_signal_gets_a_remark() {
+    for last in ["exit 0", "exit 143", "sleep 100"] {
+        let shell = format!(r#"["sh", "-c", "trap : TERM; python3 $@; {last}", "sh", "-S", "server.py""#);
+        let system =
+            stopped("SIGTERM", "os.abort()").replace("system.toml", r#"["python3", "-S", "server.py""#, &shell);
+        let output = system.simulate(OPTIONS, 0);
+        assert!(output.contains("after it had ignored a crash"), "{last}: {output}");
+    }
+}

@@ -52,9 +52,8 @@ impl Cluster {
     }
 
     /// A shell that has started the server dies of the stop signal first, so its wait status hides a later crash of the server.
-    /// A simulation sees that crash. A parent that outlives the signal may abort its children on purpose.
+    /// A simulation sees that crash.
     pub(super) fn hidden_crash(&self, ended: &Ended, since: Instant) -> Option<ProcessEnd> {
-        ended.status.signal().filter(|_| !ended.is_killed)?;
         let noticed = self.now();
         let crashes = [CrashKind::BadAccess, CrashKind::Abort].map(|kind| guest::last_crash(ended.pid, kind));
         let crash = crashes.into_iter().flatten().find(|crash| crash.age <= noticed - since)?;

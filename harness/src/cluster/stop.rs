@@ -87,8 +87,13 @@ impl Cluster {
     pub(crate) fn note_hidden_crash(&self, ended: &Ended, since: Instant) {
         let Some(crash) = self.hidden_crash(ended, since) else { return };
         let mut ends = self.ends();
-        if ends.all.iter().all(|known| known.pid != ended.pid) {
-            let end = self.examine_end(crash, ends.changing.contains(&ended.node), ends.is_damaged(&ended.node));
+        let mut end = self.examine_end(crash, ends.changing.contains(&ended.node), ends.is_damaged(&ended.node));
+        // A parent that outlives the signal may abort its children on purpose.
+        if ended.is_killed || ended.status.code().is_some() {
+            end.facts.conditions.insert(Rule::ChildCrash);
+        }
+        let is_shown = |known: &NodeEnd| known.facts.manner == end.facts.manner || known.facts.excuse().is_none();
+        if !ends.all.iter().any(|known| known.pid == end.pid && is_shown(known)) {
             ends.all.push(end);
         }
     }
