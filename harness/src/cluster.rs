@@ -24,6 +24,7 @@ use crate::{
     lock,
     monitor::Monitor,
     net::{Pipes, Post, ProxyThread},
+    points::Hosts,
     store::RunDir,
     system::{InnerRequest, Joining, NodeStatus, Profile, System},
     test::{NetworkKind, NodeSpec, Test},
@@ -221,21 +222,30 @@ impl Cluster {
 
     /// Starts the processes of all nodes for the first time.
     pub(crate) async fn launch(&self) -> Result<(), WorldError> {
-        for node in self.nodes() {
+        self.launch_some(&Vec::from_iter(self.nodes())).await
+    }
+
+    async fn launch_some(&self, nodes: &[&String]) -> Result<(), WorldError> {
+        for node in nodes {
             self.restart(node)?;
             self.sleep(self.profile.first_start_interval).await;
         }
         Ok(())
     }
 
-    /// Starts and prepares the nodes. Returns how long they took to answer.
+    /// Starts and prepares the nodes, the dependencies first. Returns how long they took to answer.
     async fn start_nodes(&self, tell: &(dyn Fn(&str) + Sync)) -> Result<Duration, WorldError> {
-        self.launch().await?;
-        let (start, limit) = (self.now(), self.start_limit());
+        let (dependencies, others): (Vec<_>, Vec<_>) = self.nodes().iter().partition(|node| self.is_dependency(node));
+        let (mut start_time, limit) = (Duration::ZERO, self.start_limit());
         let answered = async {
-            for node in self.nodes() {
-                self.wait_answering_since(node, start, limit).await?;
-                tell(node);
+            for nodes in [dependencies, others] {
+                self.launch_some(&nodes).await?;
+                let start = self.now();
+                for node in nodes {
+                    self.wait_answering_since(node, start, limit).await?;
+                    tell(node);
+                }
+                start_time += self.now() - start;
             }
             Ok::<(), WorldError>(())
         };
@@ -250,7 +260,6 @@ impl Cluster {
         if let Some(sentence) = self.mistake().await {
             return Err(WorldError::Protocol(sentence));
         }
-        let start_time = self.now() - start;
         self.prepare(limit).await?;
         self.settle_disks();
         Ok(start_time)
@@ -320,6 +329,15 @@ impl Cluster {
             self.sleep(DETACHING_POLL).await;
         }
         std::future::pending().await
+    }
+
+    pub(crate) fn is_dependency(&self, node: &str) -> bool {
+        self.system.is_dependency(Some(self.test.role_name(node)))
+    }
+
+    /// Only in a sandbox do the nodes have addresses of their own.
+    pub(crate) fn hosts(&self) -> Hosts {
+        Hosts::new(self.endpoints().into_iter().map(|node| (node.name, node.address.ip())), &self.test)
     }
 
     pub fn test(&self) -> &Test {

@@ -1,9 +1,12 @@
 //! The control run, which decides why a program could not start after a fault. If it cannot start without the faults either,
 //! the set-up has a mistake. Otherwise the system has lost or damaged a file, and the failure counts.
+//!
+//! It also decides whether a command that hangs after the faults is meant to end.
 
 use crate::{
     checker::Results,
     exit::{Exit, Failure},
+    history::Outcome,
     launch::MissingModule,
     nemesis::PlannedFault,
     runner::{Observer, RunEvent, SetupProgress},
@@ -23,6 +26,8 @@ const MARGIN: Duration = Duration::from_secs(5);
 const BEGINNING: &str = "a program may have failed to start after a fault, so the test runs again without faults";
 const PASSED: &str = "no program failed to start in a control run without faults, so the rule `set-up` excuses none";
 
+const OVERDUE: &str = "a command did not end after the faults, so the test runs again without faults";
+
 type Ended = Result<(Results, RunDir), Failure>;
 
 /// Lets `run` carry out a test, and then its control run if it needs one.
@@ -41,7 +46,7 @@ pub async fn run<F: Future<Output = Ended>>(
     let mut evidence = Evidence::read(&folder, &results);
     if let Some(since) = evidence.failed_start {
         tell(RunEvent::Warning(BEGINNING.to_owned()));
-        let (control, faults) = plan(test, &faults, since, &folder);
+        let (control, faults) = plan(test.clone(), &faults, since, &folder);
         let out = control.out.clone();
         let nodes = control.node_names();
         let ended = run(control, faults, None).await;
@@ -50,6 +55,17 @@ pub async fn run<F: Future<Output = Ended>>(
         });
         add(ended.map(|(results, folder)| Evidence::read(&folder, &results)), uninstalled, since, &mut evidence);
         let _absent = fs::remove_dir_all(out);
+    }
+    let overdue = evidence.overdue_commands();
+    if !overdue.is_empty() {
+        tell(RunEvent::Warning(OVERDUE.to_owned()));
+        let (control, _) = plan(Test { pacing: None, ..test }, &[], u64::MAX, &folder);
+        let out = control.out.clone();
+        let ended = run(control, Vec::new(), None).await;
+        overdue.iter().for_each(|command| judge_hang(command, &ended, &mut evidence, &mut results));
+        let _absent = fs::remove_dir_all(out);
+    }
+    if evidence.failed_start.is_some() || !overdue.is_empty() {
         evidence.conclude(&mut results);
         replace_json(&folder.evidence(), &evidence).map_err(Failure::trouble)?;
         replace_json(&folder.results(), &results).map_err(Failure::trouble)?;
@@ -97,6 +113,19 @@ fn add(control: Result<Evidence, Failure>, uninstalled: Option<MissingModule>, s
             evidence.troubles.push(Trouble::new(kind, harm, sentence));
         }
         None => evidence.gaps.push(Gap::new(GapKind::Operations, Weight::Warning, PASSED)),
+    }
+}
+
+fn judge_hang(command: &str, control: &Ended, evidence: &mut Evidence, results: &mut Results) {
+    let complete = control.as_ref().ok().filter(|(it, _)| !it.obstacles.interrupted && it.obstacles.trouble.is_none());
+    match complete.and_then(|(it, _)| it.stats.operations.get(command)) {
+        Some(ends) if ends.contains_key(Outcome::Info.name()) => {}
+        Some(_) => evidence.accuse_of_hang(command, results),
+        None => {
+            let sentence =
+                format!("{command} may hang, and the control run did not show whether it ends without faults");
+            evidence.gaps.push(Gap::remark(GapKind::Operations, sentence, true));
+        }
     }
 }
 

@@ -143,10 +143,14 @@ pub fn in_row(fault: &Fault) -> &str {
 /// Returns a description of a fault without repetitions, such as `partition halves: n1 n3 | n2 n4 n5` or `kill n2`.
 pub fn named(fault: &Fault) -> String {
     let Fault { nemesis, kind, summary, .. } = fault;
-    match (summary.starts_with(nemesis.as_str()), kind == nemesis) {
+    let name = match (summary.starts_with(nemesis.as_str()), kind == nemesis) {
         (true, _) => summary.clone(),
         (false, true) => format!("{nemesis}: {summary}"),
         (false, false) => format!("{nemesis} {kind}: {summary}"),
+    };
+    match fault.parameters.get(Fault::MESSAGE).and_then(|message| message.as_str()) {
+        Some(message) => format!("{name}, as {message}"),
+        None => name,
     }
 }
 

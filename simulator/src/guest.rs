@@ -2,15 +2,18 @@
 //!
 //! Each network namespace is a *host*, with its own ports and clocks. A host has an address once it has a device.
 
+mod messages;
 mod preemption;
 mod splicer;
 
+#[doc(hidden)]
+pub use messages::{Trap, begin_sample, end_sample};
 #[doc(hidden)]
 pub use preemption::{Places, Preemption, PreemptionPlan, PreemptionTotals};
 #[doc(hidden)]
 pub use splicer::{FRAME_START_BYTES, FRAMES_KEPT, Frame, Splicer, Totals};
 
-use crate::{Notice, Relation, Report, Subject, Unflushed};
+use crate::{Notice, Relation, Report, Subject, Unflushed, message::Awaited};
 use nix::{errno::Errno, libc};
 use serde::{Deserialize, Serialize};
 use std::{
@@ -58,6 +61,10 @@ pub(crate) enum Request {
     Deadlock { pid: u32 },
     LastCrash { pid: u32, kind: CrashKind },
     ShowAs { watch: RawFd, inode: u64, numbers: FileNumbers, changed_ns: i64 },
+    BeginSample,
+    EndSample,
+    Catch { trap: RawFd },
+    EndTrap { trap: RawFd },
 }
 
 /// The requests whose result is a new descriptor.
@@ -67,6 +74,7 @@ pub(crate) enum NewFile {
     Watch { folder: RawFd },
     Cues { epoch_ns: u64 },
     Appends,
+    Trap(Awaited),
 }
 
 /// Sends an encoded request. The simulator may answer with a text besides the result.

@@ -25,6 +25,8 @@ mod input;
 mod kernel;
 #[cfg(target_arch = "x86_64")]
 mod linux;
+#[doc(hidden)]
+pub mod message;
 #[cfg(target_arch = "x86_64")]
 mod net;
 mod opening;

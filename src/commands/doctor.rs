@@ -1,11 +1,11 @@
 //! `whitewater doctor`: prints what this machine supports, one line each, with the command that enables what is missing.
 
 use super::{
-    carry_out::{enter_network, folder, interruptible},
+    carry_out::{Program, enter_network, folder, interruptible},
     print,
 };
 use crate::{Failure, exit::Exit};
-use harness::{doctor, machine::raise_open_files, store::RunDir, system::missing};
+use harness::{doctor, machine::raise_open_files, series::Host, store::RunDir, system::missing};
 use plan::{TestOptions, config::Span, promise, registry, system_file};
 use std::{cell::Cell, fs, path::PathBuf};
 
@@ -81,9 +81,15 @@ fn system(
     let run = RunDir::new(fs::canonicalize(&folder).map_err(Failure::machine)?);
     let is_wrong = Cell::new(false);
     let is_complete = interruptible(async |mut interrupt| {
+        let stop = interrupt.clone();
         let steps = async {
             if !deterministic {
-                Box::pin(doctor::examine(&test, system, promise::workload(&test), &run, &print, &is_wrong)).await;
+                Box::pin(doctor::examine(&test, system.clone(), promise::workload(&test), &run, &print, &is_wrong))
+                    .await;
+            }
+            if !deterministic && !is_wrong.get() {
+                let carry_out = async |test, faults| Program { shows_tests: false }.run(test, faults, stop).await.ok();
+                doctor::advice(&test, &*system, &run, carry_out).await.iter().for_each(|line| print(line));
             }
             if !is_wrong.get() {
                 let (line, is_mistake) = doctor::determinism(&test, &run).await;

@@ -15,7 +15,7 @@ use std::{
 /// Options of `init`.
 #[derive(Debug, clap::Args)]
 pub struct InitOptions {
-    /// The example: postgres, mongodb, rabbitmq, pysyncobj, galera, hashicorp-raft or sqlite. Any other single word is the folder for the small
+    /// The example: postgres, mongodb, rabbitmq, pysyncobj, galera, hashicorp-raft, sqlite or worker. Any other single word is the folder for the small
     /// example mykv, which is the default
     #[arg(value_name = "NAME")]
     pub name: Option<PathBuf>,
@@ -62,6 +62,8 @@ struct Example {
     system: &'static str,
     files: &'static [File],
     preparation: Option<Preparation>,
+    /// The command of Whitewater with which to test it.
+    test: &'static str,
 }
 
 /// A client of mykv.
@@ -84,6 +86,7 @@ const fn client(path: &'static str, text: &'static str) -> File {
 
 const MYKV: Example = Example {
     name: "mykv",
+    test: "test",
     system: text!("mykv/mykv.toml"),
     files: &[File { path: "mykv.py", text: text!("mykv/mykv.py"), purpose: "is a small server with an error" }],
     preparation: None,
@@ -92,12 +95,14 @@ const MYKV: Example = Example {
 const REAL_SYSTEMS: &[Example] = &[
     Example {
         name: "postgres",
+        test: "test",
         system: text!("postgres/postgres.toml"),
         files: &[client("client.py", text!("postgres/client.py"))],
         preparation: Some(Preparation::Packages("postgresql python3-psycopg2")),
     },
     Example {
         name: "mongodb",
+        test: "test",
         system: text!("mongodb/mongodb.toml"),
         files: &[
             client("client.py", text!("mongodb/client.py")),
@@ -107,12 +112,14 @@ const REAL_SYSTEMS: &[Example] = &[
     },
     Example {
         name: "rabbitmq",
+        test: "test",
         system: text!("rabbitmq/rabbitmq.toml"),
         files: &[client("client.py", text!("rabbitmq/client.py"))],
         preparation: Some(Preparation::Packages("rabbitmq-server python3-pika")),
     },
     Example {
         name: "pysyncobj",
+        test: "test",
         system: text!("pysyncobj/pysyncobj.toml"),
         files: &[
             client("client.py", text!("pysyncobj/client.py")),
@@ -122,12 +129,14 @@ const REAL_SYSTEMS: &[Example] = &[
     },
     Example {
         name: "galera",
+        test: "test",
         system: text!("galera/galera.toml"),
         files: &[client("client.py", text!("galera/client.py"))],
         preparation: Some(Preparation::Packages("mariadb-server galera-4 rsync python3-pymysql")),
     },
     Example {
         name: "hashicorp-raft",
+        test: "test",
         system: text!("hashicorp-raft/hashicorp-raft.toml"),
         files: &[File {
             path: "server.go",
@@ -141,6 +150,7 @@ const REAL_SYSTEMS: &[Example] = &[
     },
     Example {
         name: "sqlite",
+        test: "test",
         system: text!("sqlite/sqlite.toml"),
         files: &[
             File {
@@ -165,6 +175,30 @@ const REAL_SYSTEMS: &[Example] = &[
             },
         ],
         preparation: None,
+    },
+    Example {
+        name: "worker",
+        test: "search --fail-fast",
+        system: text!("worker/worker.toml"),
+        files: &[
+            File { path: "schema.sql", text: text!("worker/schema.sql"), purpose: "has the tables" },
+            File {
+                path: "worker.py",
+                text: text!("worker/worker.py"),
+                purpose: "charges the orders in the outbox, with an error",
+            },
+            File {
+                path: "commands/parallel_driver_order.sh",
+                text: text!("worker/commands/parallel_driver_order.sh"),
+                purpose: "places orders under faults",
+            },
+            File {
+                path: "commands/eventually_charged.sh",
+                text: text!("worker/commands/eventually_charged.sh"),
+                purpose: "checks that each order is charged once",
+            },
+        ],
+        preparation: Some(Preparation::Packages("postgresql python3-psycopg2")),
     },
 ];
 
@@ -311,7 +345,7 @@ pub fn run(options: &InitOptions) -> Result<Exit, Failure> {
     let steps = [
         preparation.map(|preparation| (prepare, preparation.line(folder))),
         Some(("try the description", command("doctor"))),
-        Some((test, command("test"))),
+        Some((test, command(example.test))),
     ];
     for (goal, line) in steps.into_iter().flatten() {
         let _ = write!(said, "\nto {goal}, run\n{line}\n");

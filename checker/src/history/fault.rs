@@ -49,6 +49,10 @@ pub struct Fault {
 }
 
 impl Fault {
+    /// The name among the parameters of the message at which a fault has begun.
+    #[doc(hidden)]
+    pub const MESSAGE: &str = "message";
+
     /// Returns when the fault began and ended, or `None` if it never began. One that was not healed ends at `u64::MAX`.
     pub(crate) fn period(&self) -> Option<(u64, u64)> {
         Some((self.started?, self.healed.unwrap_or(u64::MAX)))
@@ -82,6 +86,23 @@ pub struct Link {
     pub from: String,
     /// The name of the receiver.
     pub to: String,
+}
+
+impl Link {
+    /// The name of the end at which all clients are, and all commands that run on no node.
+    #[doc(hidden)]
+    pub const CLIENTS: &str = "clients";
+
+    /// Returns the link from the clients to a node, and the one back.
+    #[doc(hidden)]
+    pub fn of_clients(node: &str) -> [Link; 2] {
+        [(Link::CLIENTS, node), (node, Link::CLIENTS)].map(|(from, to)| Link { from: from.into(), to: to.into() })
+    }
+
+    #[doc(hidden)]
+    pub fn is_of_clients(&self) -> bool {
+        self.from == Link::CLIENTS || self.to == Link::CLIENTS
+    }
 }
 
 /// Formats the link as `n1→n2`.

@@ -91,7 +91,10 @@ fn peers(record: &Record, time: u64) -> Vec<u32> {
             peers[node] = 0;
         }
         for link in fault.links_cut.iter().chain(&fault.links_impaired) {
-            if let (Some(from), Some(to)) = (position(&link.from), position(&link.to)) {
+            if link.is_of_clients() {
+                // A leader that clients cannot reach remains the leader.
+                peers.fill(0);
+            } else if let (Some(from), Some(to)) = (position(&link.from), position(&link.to)) {
                 // If a link works in only one direction, the leader does not hear its followers, or they do not hear
                 // the leader.
                 peers[from] &= !(1 << to);

@@ -42,6 +42,12 @@ pub trait Client: Send {
     fn keeps_home(&self) -> bool {
         false
     }
+    /// Lets the client act for the successor of its process, which has the same home. Returns false if it has to be replaced.
+    #[doc(hidden)]
+    fn continue_as(&mut self, _process: ProcessId) -> bool {
+        false
+    }
+
     /// Returns whether the node in the last [`Answer`] is known to have answered. If not, it is the client's home.
     fn knows_node(&self) -> bool {
         true

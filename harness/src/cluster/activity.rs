@@ -8,7 +8,7 @@ use std::{
         Arc, OnceLock,
         atomic::{AtomicBool, Ordering::Relaxed},
     },
-    time::Duration,
+    time::{Duration, Instant},
 };
 use tokio::{
     sync::{Mutex, Notify, watch},
@@ -24,6 +24,7 @@ pub(crate) struct Activity {
     pub is_quiet: watch::Sender<bool>,
     /// The number of faults that have begun, and are not undone yet.
     pub faults: watch::Sender<usize>,
+    last_heal: watch::Sender<Option<Instant>>,
     /// Whether a fault has asked that no command start until the final checks.
     pub are_commands_stopped: AtomicBool,
     /// The number of drivers that run, and the time that the last one has needed.
@@ -58,6 +59,18 @@ impl ExtraOperations {
 }
 
 impl Activity {
+    pub fn end_fault(&self, now: Instant) {
+        self.last_heal.send_replace(Some(now));
+        self.faults.send_modify(|faults| *faults -= 1);
+    }
+
+    /// Returns for how long no fault had been in force at a time. That is zero if there was one since, and `None` if there was
+    /// none at all.
+    pub fn calm_before(&self, time: Instant) -> Option<Duration> {
+        let last = if *self.faults.borrow() > 0 { time } else { (*self.last_heal.borrow())? };
+        Some(time.saturating_duration_since(last))
+    }
+
     pub async fn await_quiet(&self, is_wanted: bool) {
         drop(self.is_quiet.subscribe().wait_for(|is_quiet| *is_quiet == is_wanted).await);
     }

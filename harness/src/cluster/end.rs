@@ -45,6 +45,7 @@ impl Cluster {
             // A system whose files are known has to refuse them in its own way.
             (Rule::DamagedFile, is_damaged && self.system.data_files().is_none()),
             (Rule::Announced, is_announced),
+            (Rule::Supervised, self.system.is_supervised(self.test.role_name(&node))),
             (Rule::DiskError, self.has_disk_error(&node)),
         ];
         let facts = EndFacts::new(Manner::of(status, guest::has_bad_access(pid), &last_output, &rules), conditions);

@@ -1,5 +1,5 @@
-//! Nodes that stop after an error of their disk, with a damaged file, or after they have announced it. They may do so at any
-//! time, and are started again, as an operator would do it.
+//! Nodes that stop after an error of their disk, with a damaged file, under a supervisor, or after they have announced it. They
+//! may do so at any time, and are started again, as an operator would do it.
 
 use super::{Cluster, POLL, end::NodeEnd, reservation::Reservation};
 use crate::{
@@ -32,6 +32,7 @@ pub(crate) struct Stop {
     pub exit: UnexpectedExit,
     /// The last error before the end; `None` if the node had a damaged file, which it may notice at any time.
     pub error: Option<DiskError>,
+    /// Whether the node or its system file has announced it.
     pub is_announced: bool,
     /// When the node answered again.
     pub back: Option<Instant>,
@@ -181,9 +182,10 @@ impl Cluster {
     async fn attend(&self, node: &str, has_looked: &Notify) {
         loop {
             has_looked.notified().await;
-            let is_new = |stop: &mut Stop| stop.is_announced && stop.exit.noticed + ANNOUNCED_PAUSE > self.now();
-            let has_stopped = lock(&self.ends).open(node).next().is_some();
-            if !has_stopped || self.ends().open(node).any(is_new) {
+            let stops = lock(&self.ends).open(node).count() as u32;
+            let pause = self.pause_after(node, stops);
+            let is_new = |stop: &mut Stop| stop.is_announced && stop.exit.noticed + pause > self.now();
+            if stops == 0 || self.ends().open(node).any(is_new) {
                 continue;
             }
             if self.is_due(node) {
@@ -199,6 +201,13 @@ impl Cluster {
                 let _not_yet = self.wait_answering(node, Duration::ZERO).await;
             }
         }
+    }
+
+    /// Returns how long a node stays down that has stopped so often in a row. A supervisor waits longer each time.
+    fn pause_after(&self, node: &str, stops: u32) -> Duration {
+        let backs_off = stops > 1 && self.system.is_supervised(self.test.role_name(node));
+        let longest = (Duration::from_millis(self.test.recovery_ms) / 8).max(ANNOUNCED_PAUSE);
+        if backs_off { longest.min(ANNOUNCED_PAUSE * stops) } else { ANNOUNCED_PAUSE }
     }
 
     /// Returns whether a node has stopped and is about to be started again.
@@ -245,12 +254,12 @@ impl Cluster {
             let end = self.examine_end(ended, is_changing, ends.is_damaged(&exit.node));
             let error = self.disk(&exit.node).and_then(|disk| disk.last_error());
             match end.facts.excuse() {
-                Some(Rule::Membership | Rule::Announced) if is_changing => {
+                Some(Rule::Membership | Rule::Announced | Rule::Supervised) if is_changing => {
                     ends.newly_ended.extend(error.is_none().then_some(exit.node));
                 }
-                Some(rule @ (Rule::DamagedFile | Rule::Announced | Rule::DiskError)) => {
+                Some(rule @ (Rule::DamagedFile | Rule::Announced | Rule::DiskError | Rule::Supervised)) => {
                     let error = if rule == Rule::DamagedFile { None } else { error };
-                    let is_announced = rule == Rule::Announced;
+                    let is_announced = matches!(rule, Rule::Announced | Rule::Supervised);
                     ends.stops.push(Stop { exit, error, is_announced, back: None, is_restarted: false });
                 }
                 _ => {}

@@ -2,6 +2,7 @@
 
 use crate::{
     exit::Exit,
+    history::Outcome,
     simulation::{self, Record},
     store::RunDir,
     test::Test,
@@ -26,7 +27,8 @@ async fn compare(test: &Test) -> Result<(), String> {
         let (_never, interrupt) = watch::channel(false);
         let (results, run) =
             simulation::run(test.clone(), &[], &[], interrupt).await.map_err(|failure| failure.text)?;
-        if Exit::of(&results) == Exit::Trouble || results.stats.latency_ms.is_empty() {
+        let has_success = results.stats.operations.values().any(|ends| ends.contains_key(Outcome::Ok.name()));
+        if Exit::of(&results) == Exit::Trouble || !has_success {
             return Err(format!("it does not work in a simulation: {}", results.reason));
         }
         Ok((Record::read(&run)?, results.epoch))

@@ -5,10 +5,12 @@ mod determinism;
 mod keys;
 mod operations;
 mod resource;
+mod roles;
 mod simulator;
 mod system;
 
 pub use determinism::determinism;
+pub use roles::advice;
 pub use system::examine;
 
 use crate::{

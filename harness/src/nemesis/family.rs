@@ -21,7 +21,9 @@ pub struct Family {
 /// only the user can name. Neither is damage that a correct system may not notice, nor a fault that only a simulation has, nor mere load.
 pub fn usual_families() -> impl Iterator<Item = &'static Family> {
     FAMILIES.iter().filter(|family| {
-        ![Need::NewProgram, Need::UnknownFiles, Need::Simulator, Need::Rate].iter().any(|need| family.needs(*need))
+        ![Need::NewProgram, Need::UnknownFiles, Need::Simulator, Need::SimulatedTcp, Need::Rate]
+            .iter()
+            .any(|need| family.needs(*need))
     })
 }
 

@@ -1,10 +1,13 @@
 //! Kinds of faults, and the targets at which they can be aimed.
 
-use super::{FAMILIES, Family, Need, Parameter, PlannedFault, Purpose, Target, Traits, injection::NemesisContext};
+use super::{
+    AtCall, FAMILIES, Family, Need, Parameter, PlannedFault, Purpose, Target, Traits, injection::NemesisContext,
+};
 use crate::{
     future::BoxFuture,
     history::{Fault, Processes},
     net::grudge::Shape,
+    test::{NetworkKind, Test},
 };
 use std::fmt;
 
@@ -66,6 +69,18 @@ impl FaultKind {
     pub fn family(&self) -> &'static Family {
         let family = FAMILIES.iter().find(|family| family.kinds.contains(&self));
         family.unwrap_or_else(|| panic!("{} is a kind of no family", self.name))
+    }
+
+    /// Returns whether a fault of links also hits those of clients. In a partition, clients have to reach both sides.
+    pub(crate) fn reaches_clients(&self, test: &Test) -> bool {
+        self.needs == Need::Links && !self.traits.fails_over && test.network == NetworkKind::Sandbox
+    }
+
+    /// Returns whether the fault tests the files, the threads or the clock of a node. A dependency is spared such faults.
+    pub(crate) fn is_invasive(&self) -> bool {
+        use Need::{Clock, CrashPoints, DataFiles, Disk, Power, ServedDisk, Simulator, UnknownFiles};
+        matches!(self.needs, Clock | CrashPoints | DataFiles | Disk | ServedDisk | Simulator | UnknownFiles)
+            || self.needs == Power && self.traits.at_call != Some(AtCall::WholeLoss)
     }
 
     /// Returns the name with that of the family, unless they are the same: `kill`, `disk full`.

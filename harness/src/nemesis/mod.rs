@@ -34,9 +34,12 @@ pub use kind::{Aim, Aims, FaultKind};
 pub(crate) use need::are_named;
 pub use need::{Need, for_schedule, is_suitable, refusal, refusal_of_schedule, suitable};
 pub use parameter::{Domain, Parameter, Parameters, Value};
+#[doc(hidden)]
+pub use plan::message::SENT_AT;
 pub(crate) use plan::{
     call::{AwaitedCall, has_stopped_drivers, is_turn_of_short_write},
     cue::Cue,
+    message::STACK,
     role::ACTION,
     schedule::earliest,
 };

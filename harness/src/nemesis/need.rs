@@ -113,7 +113,7 @@ pub fn suitable(system: &dyn System) -> Vec<&'static Family> {
     let profile = Profile::flags_of(system);
     let test = Test { network: profile.network.unwrap_or_default(), ..Test::default() };
     let is_met =
-        |kind: &&FaultKind| kind.needs.is_met(system, &test) && (profile.has_server || !kind.traits.is_for_servers);
+        |kind: &&FaultKind| is_suitable(kind, system, &test) && (profile.has_server || !kind.traits.is_for_servers);
     usual_families().filter(|family| family.kinds.iter().any(is_met)).collect()
 }
 
@@ -127,6 +127,24 @@ pub(crate) fn are_named(test: &Test, system: &dyn System) -> bool {
 /// Returns whether this system can have faults of a kind in this test.
 pub fn is_suitable(kind: &FaultKind, system: &dyn System, test: &Test) -> bool {
     kind.needs.is_met(system, test)
+        && (kind.traits.message_fate.is_none() || can_await_messages(test))
+        && !lacks_target(kind, system, test)
+}
+
+/// Returns whether the role of the test, or the dependencies of the system, leave no node for a kind of fault.
+fn lacks_target(kind: &FaultKind, system: &dyn System, test: &Test) -> bool {
+    match kind.needs {
+        Need::Members | Need::Transfer => !test.aims_at(None),
+        Need::Actions => !system.actions().iter().any(|action| test.aims_at(action.role.as_deref())),
+        _ if kind.is_invasive() => {
+            system.is_dependency(None) && system.roles().iter().all(|role| system.is_dependency(Some(&role.name)))
+        }
+        _ => false,
+    }
+}
+
+fn can_await_messages(test: &Test) -> bool {
+    test.deterministic && test.network == NetworkKind::Sandbox
 }
 
 fn can_await_files(system: &dyn System, test: &Test) -> bool {
@@ -138,6 +156,15 @@ pub fn refusal(faults: &[PlannedFault], system: &dyn System, test: &Test) -> Opt
     let name = system.name();
     let profile = Profile::of(system, test);
     let mut kinds = faults.iter().map(|fault| fault.kind);
+    if faults.iter().any(PlannedFault::awaits_message) && !can_await_messages(test) {
+        return Some(format!(
+            "{name} cannot have faults at a message: they need --deterministic and --network sandbox"
+        ));
+    }
+    if let Some(kind) = kinds.clone().find(|kind| kind.needs.is_met(system, test) && lacks_target(kind, system, test)) {
+        let reason = if kind.is_invasive() { "each role is a dependency" } else { "--role names a role without it" };
+        return Some(format!("{name} cannot have the fault `{}`: {reason}", kind.full_name()));
+    }
     if let Some(kind) = kinds.find(|kind| !is_suitable(kind, system, test)) {
         return Some(format!("{name} cannot have the fault `{}`: it needs {}", kind.full_name(), kind.needs.summary()));
     }

@@ -2,6 +2,7 @@
 
 use super::FaultKind;
 use crate::history::Fault;
+use simulator::message::Fate;
 
 /// The purpose of a fault in an episode of a search.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -68,6 +69,8 @@ pub struct Traits {
     pub(crate) strikes: &'static [(u32, Whom)],
     /// The purpose for which a search tries the fault at each crash point.
     pub(crate) at_call: Option<AtCall>,
+    /// What the fault does to the single message for which it waits.
+    pub(crate) message_fate: Option<Fate>,
     /// The parameter that a search draws in its own way.
     pub(crate) varies: Option<(&'static str, Variation)>,
     /// A parameter, and its values with which a node may not notice damage. They are beyond the contract.
@@ -94,6 +97,7 @@ impl Traits {
         may_act_as: None,
         strikes: &[],
         at_call: None,
+        message_fate: None,
         varies: None,
         unnoticed: None,
         words: Words::Shown("hit {nodes}"),

@@ -1,11 +1,14 @@
-//! Crash points: the calls with which nodes change their disks, each in its context. A deterministic trial records them, and a
-//! search then tries a kill, power failures and an error at each.
+//! Crash points: the calls with which nodes change their disks, each in its context, and the kinds of messages. A deterministic
+//! trial records them, and a search then tries several faults at each.
 
+mod messages;
 mod names;
 mod notes;
 mod recorder;
 mod states;
 
+pub(crate) use messages::{Hosts, Sending};
+pub use messages::{MessageKind, MessagePoint};
 pub(crate) use names::Names;
 pub(crate) use recorder::Recorder;
 pub(crate) use states::{Saved, states_in_order};
@@ -17,9 +20,44 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use std::{fmt, path::Path};
 
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(untagged)]
+#[non_exhaustive]
+pub enum Point {
+    File(FilePoint),
+    Message(MessagePoint),
+}
+
+impl Point {
+    pub(crate) fn file(&self) -> Option<&FilePoint> {
+        if let Point::File(point) = self { Some(point) } else { None }
+    }
+
+    pub(crate) fn message(&self) -> Option<&MessageKind> {
+        if let Point::Message(point) = self { Some(&point.kind) } else { None }
+    }
+
+    /// Returns the number that tells points with the same text apart.
+    pub(crate) fn context(&self) -> u32 {
+        match self {
+            Point::File(point) => point.context,
+            Point::Message(point) => point.stack,
+        }
+    }
+}
+
+impl fmt::Display for Point {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Point::File(point) => point.fmt(f),
+            Point::Message(point) => point.kind.fmt(f),
+        }
+    }
+}
+
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[non_exhaustive]
-pub struct Point {
+pub struct FilePoint {
     pub call: FileCall,
     /// A pattern for the path from the data directory; for a rename, for the new one.
     pub file: String,
@@ -27,7 +65,7 @@ pub struct Point {
     pub context: u32,
 }
 
-impl fmt::Display for Point {
+impl fmt::Display for FilePoint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} of `{}`", self.call.name(), self.file)
     }
@@ -36,7 +74,7 @@ impl fmt::Display for Point {
 /// One time at which a node has come to a point. Times are in ns since the start of the workload.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Passing {
-    pub point: Point,
+    pub point: FilePoint,
     pub node: String,
     pub time: u64,
     /// The number of this call among all of its sort on such files.
@@ -73,6 +111,8 @@ impl Crash {
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Recording {
     pub passings: Vec<Passing>,
+    #[serde(default)]
+    pub sendings: Vec<Sending>,
     /// The cases of a walk, each with its ID and the number of its occurrences.
     pub cases: Vec<(u32, u64)>,
     /// The states of a walk, in their order.

@@ -1,6 +1,6 @@
-//! Follows the disks of a deterministic trial, notes when each point is passed, and saves the disk for a walk.
+//! Follows the disks and the messages of a deterministic trial, notes when each point is passed, and saves the disk for a walk.
 
-use super::{Names, Passing, Point, Recording, Saved, TriedState, notes::Notes};
+use super::{FilePoint, Hosts, Names, Passing, Recording, Saved, TriedState, notes::Notes};
 use crate::{
     disk::{FileCall, Follower, NodeDisk, SeenCall, is_meant, pattern_of},
     lock,
@@ -8,6 +8,7 @@ use crate::{
     seed,
     test::Walk,
 };
+use simulator::guest;
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
     mem,
@@ -38,6 +39,7 @@ struct State {
     walk: Option<(Walk, PathBuf)>,
     is_creating: bool,
     names: Names,
+    hosts: Hosts,
     nodes: BTreeMap<String, Calls>,
     cases: BTreeMap<u32, u64>,
     saved: Vec<Saved>,
@@ -54,9 +56,9 @@ struct Calls {
     before: String,
     recent: VecDeque<(u64, FileCall, PathBuf)>,
     of_paths: BTreeMap<(FileCall, PathBuf), u64>,
-    of_points: BTreeMap<Point, u64>,
+    of_points: BTreeMap<FilePoint, u64>,
     /// The points that have had a write that a fault can cut short.
-    with_long_write: BTreeSet<Point>,
+    with_long_write: BTreeSet<FilePoint>,
 }
 
 impl Recorder {
@@ -64,11 +66,14 @@ impl Recorder {
     pub fn begin<'a>(
         self: &Arc<Recorder>,
         disks: impl Iterator<Item = (&'a String, &'a NodeDisk)>,
+        hosts: Hosts,
         epoch: u64,
         walk: Option<(Walk, PathBuf)>,
     ) {
         let mut state = lock(&self.0);
         state.epoch = Some(epoch);
+        state.hosts = hosts;
+        state.recording.lacks_passings = guest::begin_sample().is_err();
         let saves = walk.is_some();
         state.walk = walk;
         drop(state);
@@ -84,7 +89,12 @@ impl Recorder {
     }
 
     pub fn stop(&self) {
-        lock(&self.0).epoch = None;
+        let state = &mut *lock(&self.0);
+        let Some(epoch) = state.epoch.take() else { return };
+        let sample = guest::end_sample().ok();
+        state.recording.lacks_passings |= sample.as_ref().is_none_or(|sample| sample.is_full);
+        let sent = sample.iter().flat_map(|sample| &sample.sent);
+        state.recording.sendings = sent.map(|sent| state.hosts.sending(sent, epoch)).collect();
     }
 
     /// Returns the saved disks, and the number of occurrences of each case.
@@ -134,7 +144,7 @@ impl State {
         }
     }
 
-    fn save_if_due(&mut self, node: &str, point: &Point, case: u32, seen: &SeenCall<'_>) {
+    fn save_if_due(&mut self, node: &str, point: &FilePoint, case: u32, seen: &SeenCall<'_>) {
         let Some((walk, notes)) = &self.walk else { return };
         let occurrence = self.cases.entry(case).or_default();
         *occurrence += 1;
@@ -164,7 +174,7 @@ impl State {
 }
 
 impl Calls {
-    fn add(&mut self, time: u64, SeenCall { call, path, stack, .. }: &SeenCall<'_>) -> Point {
+    fn add(&mut self, time: u64, SeenCall { call, path, stack, .. }: &SeenCall<'_>) -> FilePoint {
         let file = pattern_of(path);
         let this = Some((*call, file.clone()));
         if self.last[0] != this {
@@ -177,11 +187,11 @@ impl Calls {
         *self.of_paths.entry((*call, path.clone())).or_default() += 1;
         self.recent.push_front((time, *call, path.clone()));
         self.recent.truncate(RECENT_MAX);
-        Point { call: *call, file, context: hash(&format!("{stack} {}", self.before)) }
+        FilePoint { call: *call, file, context: hash(&format!("{stack} {}", self.before)) }
     }
 
     /// Describes the last call, which is at this point.
-    fn passing(&self, node: &str, point: &Point, seen: &SeenCall<'_>) -> Passing {
+    fn passing(&self, node: &str, point: &FilePoint, seen: &SeenCall<'_>) -> Passing {
         let is_like = |call: FileCall, path: &PathBuf| call == point.call && is_meant(&point.file, path);
         let number =
             self.of_paths.iter().filter(|((call, path), _)| is_like(*call, path)).map(|(_, count)| count).sum();

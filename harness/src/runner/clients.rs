@@ -237,7 +237,10 @@ impl Clients {
             // After an unknown outcome, the operation may still be running, and a process runs only one at a time. A
             // program cannot turn to another node, and takes long to start, so it is replaced only after many refusals.
             let is_leaving = is_stuck && !stays && !is_vain && !client.moves_on();
-            if event.kind == EventType::Info || is_leaving {
+            let successor_at_home = process + self.concurrency * homes;
+            if event.kind == EventType::Info && client.continue_as(successor_at_home) {
+                process = successor_at_home;
+            } else if event.kind == EventType::Info || is_leaving {
                 let server = refused.take().filter(|(.., successes)| is_leaving && *successes < self.counts.read().0);
                 let server = server.and_then(|(function, ..)| lock(&shift.servers).get(&function).copied());
                 process += step * self.steps_to(server, process);

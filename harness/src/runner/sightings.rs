@@ -24,8 +24,12 @@ pub(super) async fn note(cluster: &Cluster, clock: Clock, log: &FaultLog<'_>, al
     if !cluster.test().notes_events {
         return pending().await;
     }
-    let mut nodes: Vec<_> =
-        cluster.nodes().iter().map(|node| (node, Tail::from_end(cluster.outputs(node)), cluster.pid(node))).collect();
+    let mut nodes: Vec<_> = cluster
+        .nodes()
+        .iter()
+        .filter(|node| !cluster.is_dependency(node))
+        .map(|node| (node, Tail::from_end(cluster.outputs(node)), cluster.pid(node)))
+        .collect();
     let (mut leader, mut in_force, mut noted) = (None, Vec::new(), BTreeSet::new());
     let so_far = |node| {
         counted_events(cluster, String::as_str(node)).into_iter().map(move |(event, count)| ((node, event), count))

@@ -241,7 +241,7 @@ impl TestRun<'_> {
         }
         // Also after an interruption: only this file tells the failures in a walk from those of the run itself.
         let recording = self.points.take_recording();
-        if !recording.passings.is_empty() {
+        if !recording.passings.is_empty() || !recording.sendings.is_empty() {
             lived = lived.and(save(self.run.points(), &recording));
         }
         let lived = lived.and(clients.history.sync().map_err(|error| self.history_error(error)));
@@ -262,9 +262,10 @@ impl TestRun<'_> {
         progress: &mut Progress,
     ) -> Result<(), RunError> {
         if self.test.is_cued() {
-            let disks = self.cluster.nodes().iter().filter_map(|node| Some((node, self.cluster.disk(node)?)));
+            let own = self.cluster.nodes().iter().filter(|node| !self.cluster.is_dependency(node));
+            let disks = own.filter_map(|node| Some((node, self.cluster.disk(node)?)));
             let walk = self.test.walk.clone().map(|walk| (walk, self.run.notes()));
-            self.points.begin(disks, clients.clock.epoch(), walk);
+            self.points.begin(disks, self.cluster.hosts(), clients.clock.epoch(), walk);
         }
         let worked = self.work(clients, plan, log, progress).await?;
         if self.cluster.mistake().await.is_some() {

@@ -4,7 +4,7 @@
 use super::{Trial, draw::Rng};
 use crate::{
     nemesis::{Cue, Sighting},
-    points::Passing,
+    points::{Passing, Sending},
     shrink::cut::retained,
 };
 use rand::{RngExt, seq::IndexedRandom};
@@ -22,6 +22,8 @@ pub(super) struct Corpus {
     trials: BTreeMap<u64, Trial>,
     pub events: Targets<Sighting>,
     pub points: Targets<Passing>,
+    #[serde(default)]
+    pub messages: Targets<Sending>,
 }
 
 /// The hits of each target, by its name.
@@ -41,7 +43,7 @@ pub(super) struct Hit<T> {
 impl Corpus {
     /// Adds a trial, and returns the number by which hits name it.
     pub fn add(&mut self, trial: Trial) -> u64 {
-        let used = BTreeSet::from_iter(self.events.trials().chain(self.points.trials()));
+        let used = BTreeSet::from_iter(self.events.trials().chain(self.points.trials()).chain(self.messages.trials()));
         self.trials.retain(|number, _| used.contains(number));
         let number = used.last().map_or(0, |last| last + 1);
         self.trials.insert(number, trial);

@@ -10,7 +10,7 @@ use crate::{
     nemesis::{self, AtCall, FAMILIES, Family, FaultKind, Need, suitable},
     points::Crash,
     seed,
-    system::{NodePart, Profile, System},
+    system::{NodePart, Profile, System, dependencies, tests_clients},
     test::{Equipment, NetworkKind, Test},
 };
 use std::{fs::OpenOptions, path::PathBuf, sync::Arc, time::Duration};
@@ -110,6 +110,15 @@ impl Space {
         self.usual.deterministic && self.usual.elections_max.is_none() && self.varies_length() && self.allows_episodes()
     }
 
+    /// Returns whether a source may time the faults of its trials, as long as they keep to the role of the test.
+    pub(super) fn can_aim_at_roles(&self) -> bool {
+        self.usual.elections_max.is_none() && self.varies_length() && self.own_rules().all(|rule| rule == "role")
+    }
+
+    pub(super) fn is_application(&self) -> bool {
+        !dependencies(&*self.system, &self.usual).is_empty()
+    }
+
     pub(super) fn is_simulated_cluster(&self) -> bool {
         self.profile.has_server && self.usual.first_nodes().len() >= SMALL_CLUSTER && self.can_branch()
     }
@@ -162,7 +171,9 @@ fn kinds(usual: &Test, system: &dyn System, are_named: bool) -> Result<Vec<&'sta
     let mut families =
         if are_named { usual.nemesis.iter().filter_map(|name| Family::find(name)).collect() } else { suitable(system) };
     // Operations take most of the real time of a simulation, so its rate is low, and bursts raise it.
-    let of_simulations = FAMILIES.iter().filter(|family| family.needs(Need::Simulator) || family.needs(Need::Rate));
+    let of_simulations = FAMILIES
+        .iter()
+        .filter(|family| [Need::Simulator, Need::SimulatedTcp, Need::Rate].iter().any(|need| family.needs(*need)));
     // Faults inside of the code have trials of their own. Without a server, holds would mostly delay a single command.
     let has_server = Profile::flags_of(system).has_server;
     let is_drawn =
@@ -180,10 +191,12 @@ fn kinds(usual: &Test, system: &dyn System, are_named: bool) -> Result<Vec<&'sta
     });
     let is_possible = |kind: &&FaultKind| {
         let needs_peers = matches!(kind.needs, Need::Links | Need::SimulatedTcp | Need::Members | Need::Transfer);
+        let hits_clients = kind.traits.message_fate.is_some()
+            || kind.reaches_clients(usual) && (are_named || tests_clients(system, usual));
         nemesis::is_suitable(kind, system, usual)
             && !usual.skips(kind.name)
             && kind.needs != Need::NewProgram
-            && (has_peers || !needs_peers)
+            && (has_peers || !needs_peers || hits_clients)
     };
     Ok(families.iter().flat_map(|family| family.kinds).copied().filter(is_possible).collect())
 }

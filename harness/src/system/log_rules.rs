@@ -23,6 +23,12 @@ pub struct LogRules {
 #[serde(try_from = "String")]
 pub struct Pattern(String);
 
+impl Pattern {
+    pub(crate) fn occurs_in(&self, line: &str) -> bool {
+        occurs(&self.0, line)
+    }
+}
+
 impl TryFrom<String> for Pattern {
     type Error = &'static str;
 

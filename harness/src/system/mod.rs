@@ -112,6 +112,30 @@ pub trait System: Send + Sync {
     fn roles(&self) -> Vec<Role> {
         Vec::new()
     }
+    /// Returns whether a role, or the first one, is a program that the system only uses.
+    #[doc(hidden)]
+    fn is_dependency(&self, _role: Option<&str>) -> bool {
+        false
+    }
+
+    /// Returns whether a supervisor starts the nodes of a role again after each exit.
+    #[doc(hidden)]
+    fn is_supervised(&self, _role: &str) -> bool {
+        false
+    }
+
+    /// Returns the program of a role if that is a server which is installed on the machine, and no file of the project.
+    #[doc(hidden)]
+    fn installed_server(&self, _role: &str) -> Option<String> {
+        None
+    }
+
+    /// Returns the patterns of the errors with which the files of [`Test::commands`] may fail under faults.
+    #[doc(hidden)]
+    fn expected_errors(&self) -> &[Pattern] {
+        &[]
+    }
+
     /// Returns the actions that an operator may take at any time.
     fn actions(&self) -> Vec<Action> {
         Vec::new()
@@ -256,6 +280,19 @@ pub trait System: Send + Sync {
     /// Has no effect: clock faults do not depend on how the programs of the nodes wait.
     fn waits_relatively(&self) -> bool {
         false
+    }
+}
+
+/// Returns the nodes of the roles that are dependencies. A system that has some is an *application*.
+pub(crate) fn dependencies(system: &dyn System, test: &Test) -> Vec<String> {
+    test.node_names().into_iter().filter(|node| system.is_dependency(Some(test.role_name(node)))).collect()
+}
+
+/// Returns whether the programs beside the nodes are under test themselves.
+pub(crate) fn tests_clients(system: &dyn System, test: &Test) -> bool {
+    match test.commands {
+        Some(_) => system.roles_of_commands().is_empty(),
+        None => !dependencies(system, test).is_empty(),
     }
 }
 

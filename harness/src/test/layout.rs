@@ -34,7 +34,7 @@ impl Layouts {
     }
 
     pub(crate) fn of_node(&self, test: &Test, node: &str) -> Option<&Layout> {
-        self.roles.get(test.role_of(node).map_or(FIRST_ROLE, |role| &role.name))
+        self.roles.get(test.role_name(node))
     }
 }
 

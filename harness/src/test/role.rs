@@ -1,6 +1,6 @@
 //! Roles: groups of nodes with the same commands.
 
-use super::Test;
+use super::{FIRST_ROLE, Test};
 use serde::{Deserialize, Serialize};
 
 /// A group of nodes.
@@ -60,6 +60,15 @@ impl Test {
         found.map(|(role, _)| role).or(self.roles.first())
     }
 
+    pub(crate) fn role_name(&self, node: &str) -> &str {
+        self.role_of(node).map_or(FIRST_ROLE, |role| &role.name)
+    }
+
+    /// Returns whether drawn faults may hit a role, or the first one.
+    pub(crate) fn aims_at(&self, role: Option<&str>) -> bool {
+        self.role.is_none() || self.role.as_deref() == role.or(self.roles.first().map(|first| first.name.as_str()))
+    }
+
     /// Returns the nodes of each role, with the number of them that service needs.
     pub fn quorums(&self) -> Vec<(Vec<String>, usize)> {
         let quorum = |(role, nodes): (&Role, Vec<String>)| (nodes.clone(), role.needs.of(nodes.len()));
@@ -68,8 +77,7 @@ impl Test {
 
     /// Returns whether the drawn faults can take the leader away. Those that aim at another role or at one process may not.
     pub fn can_hit_leader(&self) -> bool {
-        let is_first = |name: &String| self.roles.first().is_some_and(|first| first.name == *name);
-        self.first_nodes().len() > 1 && self.role.as_ref().is_none_or(is_first) && self.process.is_none()
+        self.first_nodes().len() > 1 && self.aims_at(None) && self.process.is_none()
     }
 }
 

@@ -1,6 +1,7 @@
 //! Follows a timeline, to know the node of each process and the two ends of each connection.
 
 use super::{Action, Event, Flow, FlowId};
+use crate::net::Subnet;
 use std::{collections::BTreeMap, net::IpAddr};
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -91,6 +92,12 @@ impl Parties {
     /// Returns the flow on which these bytes arrive, behind a proxy if there is one.
     pub fn arrival(&self, flow: FlowId) -> FlowId {
         self.relays.get(&flow).copied().unwrap_or(flow)
+    }
+
+    /// Returns whether a flow goes from one host to another on a link that faults can hit.
+    pub fn joins_hosts(&self, Flow { from, to, .. }: Flow) -> bool {
+        let is_to_clients = matches!(to.ip(), IpAddr::V4(ip) if ip == Subnet(ip.octets()[1]).clients());
+        from.ip() != to.ip() && (is_to_clients || self.hosts.contains_key(&to.ip()))
     }
 
     /// Returns whether a proxy sends on this flow.

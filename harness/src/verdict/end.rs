@@ -1,6 +1,6 @@
 //! The record of a program that has failed, and the one decision whether that is excused.
 
-use super::{Evidence, Gap, Manner, PROCESSES, Rule};
+use super::{Accusation, Evidence, Gap, Identity, Manner, Origin, PROCESSES, Rule};
 use crate::{checker::Results, test::Commands};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -28,12 +28,26 @@ pub struct EndFacts {
     pub manner: Manner,
     /// The rules whose conditions held.
     pub conditions: BTreeSet<Rule>,
+    /// Whether a command has outlasted its timeout after a fault. A control run has to show whether it is meant to end.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_overdue: bool,
+    /// Each of them becomes an accusation, which is saved.
+    #[serde(skip)]
+    pub(crate) failed_tests: Vec<FailedTest>,
+}
+
+/// A test of a command that has failed with an error that is not expected.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct FailedTest {
+    pub name: String,
+    pub error: String,
+    pub lines: Vec<String>,
 }
 
 impl EndFacts {
     pub(crate) fn new(manner: Manner, conditions: impl IntoIterator<Item = (Rule, bool)>) -> EndFacts {
         let conditions = conditions.into_iter().filter(|(_, holds)| *holds).map(|(rule, _)| rule).collect();
-        EndFacts { manner, conditions }
+        EndFacts { manner, conditions, is_overdue: false, failed_tests: Vec::new() }
     }
 
     /// Returns the rule that excuses the end. The runner asks this during the run, too, to restart a node and to write the
@@ -53,6 +67,10 @@ impl End {
     fn checker(&self) -> &'static str {
         if self.command.is_some() { Commands::NAME } else { PROCESSES }
     }
+}
+
+fn count_name(rule: Rule) -> String {
+    format!("excused by {rule}")
 }
 
 /// Returns the excused ends by their checker and their rule.
@@ -87,10 +105,33 @@ impl Evidence {
         own.map(|((_, rule), group)| format!("; the rule `{rule}` excused {}", group.len())).collect()
     }
 
+    /// Returns the names of the commands that only a control run can accuse of a hang.
+    pub(crate) fn overdue_commands(&self) -> BTreeSet<String> {
+        let overdue = self.ends.iter().filter(|end| end.facts.is_overdue && end.facts.excuse() == Some(Rule::Endless));
+        overdue.filter_map(|end| end.command.clone()).collect()
+    }
+
+    /// Takes the excuse from an overdue command that has ended without faults.
+    pub(crate) fn accuse_of_hang(&mut self, command: &str, results: &mut Results) {
+        let earlier = self.excuses_of(Commands::NAME);
+        let mut status = String::new();
+        for end in self.ends.iter_mut().filter(|end| end.facts.is_overdue && end.command.as_deref() == Some(command)) {
+            end.facts.conditions.remove(&Rule::Endless);
+            status.clone_from(&end.status);
+        }
+        let summary = format!("{command} hangs after the faults, and ends in a run without any: {status}");
+        let identity = Identity::Command { command: command.to_owned(), message: "hang".to_owned() };
+        self.accusations.push(Accusation { origin: Origin::new(identity, None), ..Accusation::not_recovered(summary) });
+        if let Some(result) = results.checkers.get_mut(Commands::NAME) {
+            result.counts.remove(&count_name(Rule::Endless));
+            result.summary = result.summary.replace(&earlier, &self.excuses_of(Commands::NAME));
+        }
+    }
+
     pub(super) fn count_excuses(&self, results: &mut Results) {
         for ((checker, rule), group) in excused(&self.ends) {
             if let Some(result) = results.checkers.get_mut(checker) {
-                result.counts.insert(format!("excused by {rule}"), group.len() as u64);
+                result.counts.insert(count_name(rule), group.len() as u64);
             }
         }
     }

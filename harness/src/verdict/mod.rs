@@ -27,6 +27,7 @@ mod trouble;
 pub(crate) use accusation::Judged;
 pub use accusation::{Accusation, Origin};
 pub(crate) use earlier::kind_in_words;
+pub(crate) use end::FailedTest;
 pub use end::{End, EndFacts};
 pub use gap::{Gap, GapKind, Weight};
 pub use identity::Identity;

@@ -25,6 +25,10 @@ pub enum Rule {
     Announced,
     /// The disk has returned an error, and the program has not worked normally since.
     DiskError,
+    /// The role of a node has a supervisor.
+    Supervised,
+    /// A command has failed under a fault, and only with errors that `expected` lists.
+    Expected,
     /// Nothing shows that a command is meant to end.
     Endless,
     /// A script has gone on after the crash of its child, and there was no disk error. It may have caused that on purpose.
@@ -39,7 +43,7 @@ pub enum Rule {
 
 impl Rule {
     #[cfg(test)]
-    pub(super) const ALL: [Rule; 13] = {
+    pub(super) const ALL: [Rule; 15] = {
         use Rule::*;
         [
             Killed,
@@ -50,6 +54,8 @@ impl Rule {
             DamagedFile,
             Announced,
             DiskError,
+            Supervised,
+            Expected,
             Endless,
             ChildCrash,
             FinalStop,
@@ -62,7 +68,7 @@ impl Rule {
         use Manner::{Abort, BadAccess, Deadlock, Exit, Hang, Panic};
         match self {
             Rule::Killed | Rule::AskedToStop | Rule::Membership => manner == Exit,
-            Rule::OwnDisk | Rule::Announced => matches!(manner, Exit | Panic),
+            Rule::OwnDisk | Rule::Announced | Rule::Supervised | Rule::Expected => matches!(manner, Exit | Panic),
             Rule::NodeStopped | Rule::DamagedFile | Rule::DiskError => matches!(manner, Exit | Panic | Abort),
             Rule::Endless => matches!(manner, Hang | Deadlock),
             Rule::ChildCrash => matches!(manner, Abort | BadAccess),
@@ -81,6 +87,8 @@ impl Rule {
             Rule::DamagedFile => "with a damaged file",
             Rule::Announced => "after a line that `stops` lists",
             Rule::DiskError => "after an error of its disk",
+            Rule::Supervised => "under a supervisor",
+            Rule::Expected => "with an expected error",
             Rule::Endless => "only when it was killed after the faults",
             Rule::ChildCrash => "after it had ignored a crash",
             Rule::FinalStop => "with a crash when it was stopped after the test",

@@ -138,7 +138,7 @@ impl LinkTable {
     /// Gives each link of a switch or of pipes a function that sees all that is sent on it.
     #[doc(hidden)]
     pub fn tap(&self, create: impl Fn(&Link) -> Tap) {
-        for (link, shared) in self.iter() {
+        for (link, shared) in self.between_nodes() {
             shared.tap.get_or_init(|| create(link));
             shared.follow();
         }
@@ -160,6 +160,16 @@ impl LinkTable {
 
     pub(super) fn iter(&self) -> impl Iterator<Item = (&Link, &Arc<SharedLink>)> {
         self.links.iter()
+    }
+
+    fn between_nodes(&self) -> impl Iterator<Item = (&Link, &Arc<SharedLink>)> {
+        self.iter().filter(|(link, _)| !link.is_of_clients())
+    }
+
+    /// Adds the links between the clients and these nodes.
+    pub(super) fn with_clients(mut self, nodes: &[String]) -> LinkTable {
+        self.links.extend(nodes.iter().flat_map(|node| Link::of_clients(node)).map(|link| (link, Arc::default())));
+        self
     }
 
     /// Cuts links immediately, including their existing connections. Cuts are counted: a link that was cut twice
@@ -190,7 +200,7 @@ impl LinkTable {
 
     /// Returns the links that are cut.
     pub fn links_cut(&self) -> Vec<Link> {
-        let cut = self.links.iter().filter(|(_, shared)| shared.state.borrow().cuts > 0);
+        let cut = self.between_nodes().filter(|(_, shared)| shared.state.borrow().cuts > 0);
         cut.map(|(link, _)| link.clone()).collect()
     }
 
@@ -225,8 +235,14 @@ impl LinkTable {
         }
     }
 
-    /// Returns what each link has counted since the start.
+    /// Returns what each link between two nodes has counted since the start.
     pub fn counters(&self) -> BTreeMap<Link, LinkCounters> {
+        self.between_nodes().map(|(link, shared)| (link.clone(), shared.counters())).collect()
+    }
+
+    /// The same with the links of clients, which only a switch has.
+    #[doc(hidden)]
+    pub fn all_counters(&self) -> BTreeMap<Link, LinkCounters> {
         self.links.iter().map(|(link, shared)| (link.clone(), shared.counters())).collect()
     }
 
@@ -236,7 +252,7 @@ impl LinkTable {
             let link = link.clone();
             shared.messages(start, end).into_iter().map(move |message| (link.clone(), message))
         };
-        let mut messages: Vec<_> = self.links.iter().flat_map(of_link).collect();
+        let mut messages: Vec<_> = self.between_nodes().flat_map(of_link).collect();
         messages.sort_by_key(|(_, message)| message.moment);
         messages
     }

@@ -206,6 +206,11 @@ impl Explanation {
         for path in self.timeline.iter_mut().flat_map(|timeline| &mut timeline.paths) {
             path.steps.retain(|step| step.fault.is_none_or(|id| !explained.needless.contains(&id)));
         }
+        if let Some(timeline) = &mut self.timeline {
+            let mut faults = Vec::from_iter(explained.faults.iter().map(|fault| fault.id));
+            faults.sort_by_key(|id| self.needed.as_ref().is_some_and(|needed| !needed.enough.contains(id)));
+            timeline.keep_exchanges(faults.into_iter());
+        }
         self.race = Race::of(run, violation);
         // Without one pause, all later ones differ.
         let is_reducible = run.test.as_ref().is_some_and(|test| test.deterministic) && self.race.is_none();

@@ -36,6 +36,10 @@ pub fn section(id: &str, paths: &Paths, nodes: &[String]) -> Markup {
             }
             p.hint { (prose(&paths.notes.join(" "))) }
         } }
+        @for exchange in paths.exchanges.values() { section {
+            h2 { "The messages around " (prose(&exchange.title)) }
+            (picture(exchange, nodes))
+        } }
     }
 }
 

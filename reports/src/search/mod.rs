@@ -2,6 +2,7 @@
 
 mod functions;
 mod page;
+mod points;
 
 use crate::{
     Ended, Headline,
@@ -13,7 +14,7 @@ use crate::{
 use harness::{
     checker::{Results, Verdict},
     exit::Exit,
-    search::{Account, Finding, Group, MESSAGES_MAX, PRINTED_MAX, PointRow, State, Undecided, printed_folder},
+    search::{Account, Finding, Group, MESSAGES_MAX, PRINTED_MAX, State, Undecided, printed_folder},
     store::RunDir,
 };
 use std::{fs, path::Path, time::Duration};
@@ -49,18 +50,6 @@ fn events(state: &State) -> String {
     let (all, hit) = (moments.len() as u64, moments.filter(|row| row.hit > 0).count());
     let all = plural(all, "kind of event", "kinds of events");
     format!("the nodes showed {all}, such as log lines; faults were timed to hit {hit} of them")
-}
-
-/// Returns a sentence that says how many crash points there are, and how many were tried in each way.
-fn points(state: &State) -> Option<String> {
-    let rows = || state.coverage.points.rows();
-    let all = plural(Some(rows().len() as u64).filter(|all| *all > 0)?, "crash point", "crash points");
-    let tried = |tries: fn(&PointRow) -> u64| count(rows().filter(|row| tries(row) > 0).count() as u64);
-    let (kills, power, errors) = (tried(|it| it.kills), tried(|it| it.power_failures), tried(|it| it.errors));
-    let untried = count(rows().filter(|row| !row.is_tried()).count() as u64);
-    Some(format!(
-        "{all}: {kills} tried with a kill, {power} with a power failure, {errors} with an error, {untried} not at all"
-    ))
 }
 
 /// Returns how often a finding was seen, and how reliable its saved test is.
@@ -124,7 +113,7 @@ pub fn text(state: &State, folder: &Path) -> String {
     text.extend(sources(state).map(|sources| beside("sources    ", &sources)));
     text += &beside("seen       ", &trend(state));
     text += &beside("events     ", &events(state));
-    text.extend(points(state).map(|points| beside("points     ", &points)));
+    text.extend(points::tables(state).map(|table| beside(&format!("{:11}", table.label), &table.sentence())));
     let [faults, workloads, _] = state.coverage.unreached();
     let variants = state.untested_variants().into_iter().map(|name| format!("the variant {name}"));
     let actions = state.coverage.untested_actions().into_iter().map(|name| format!("the action {name}"));

@@ -72,7 +72,7 @@ pub fn page(state: &State, folder: &Path, coverage: Option<&super::functions::Co
             @if !state.sources.is_empty() { (sources(state)) }
             @if !state.variants.is_empty() { (tallies(["variant", "trials", "judged"], &state.variants)) }
         }
-        (crash_points(state))
+        @for table in super::points::tables(state) { (table.section()) }
         (moments(state))
         @if let Some(coverage) = coverage { (coverage.section()) }
     };
@@ -142,32 +142,6 @@ fn sources(state: &State) -> Markup {
             @for (name, row) in &state.sources {
                 tr { td { (name) } td.number { (row.trials) } td.number { (format!("{:.1}", row.wall_s)) } td.number { @if row.findings > 0 { (row.findings) } } }
             }
-        }
-    }
-}
-
-fn crash_points(state: &State) -> Markup {
-    html! {
-        @if let Some(sentence) = super::points(state) {
-            h2 { "Crash points" }
-            p { (sentence) "." }
-            @let (tried, untried): (Vec<_>, Vec<_>) = state.coverage.points.rows().partition(|row| row.kills + row.power_failures + row.errors > 0);
-            @if !untried.is_empty() { details {
-                summary { "Not tried" }
-                @for point in BTreeSet::from_iter(untried.iter().map(|row| row.point.to_string())) { div { (prose(&point)) } }
-            } }
-            @if !tried.is_empty() { details {
-                summary { "Tried, with a row for each context of a call" }
-                table.events {
-                    tr { th { "call and file" } th.number { "kills" } th.number { "power failures" } th.number { "errors" } }
-                    @for row in tried {
-                        tr {
-                            td { (prose(&row.point.to_string())) @if let Some(variant) = &row.variant { " (" (variant) ")" } }
-                            td.number { (row.kills) } td.number { (row.power_failures) } td.number { (row.errors) }
-                        }
-                    }
-                }
-            } }
         }
     }
 }

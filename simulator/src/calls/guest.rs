@@ -16,7 +16,7 @@ use nix::{
 use std::{net::Ipv4Addr, time::Duration};
 
 /// No encoded request is longer.
-const REQUEST_BYTES_MAX: usize = 4096;
+const REQUEST_BYTES_MAX: usize = 1 << 16;
 
 impl Kernel {
     /// Serves prctl(2) with [`crate::guest::OPTION`]. An empty request only asks whether there is a simulator.
@@ -124,6 +124,20 @@ impl Kernel {
                 self.trace_relay([source, joint.target]);
                 self.network().join(source, joint);
             }
+            Request::BeginSample => self.messages.begin_sample(),
+            Request::EndSample => {
+                let sample = self.messages.end_sample();
+                self.write_answer(postcard::to_stdvec(&sample), text, room)?;
+            }
+            Request::Catch { trap } => {
+                let (counter, _) = self.find(Descriptor(trap))?;
+                let sent = self.messages.catch(counter).ok_or(Errno::ENODATA)?;
+                self.write_answer(postcard::to_stdvec(sent), text, room)?;
+            }
+            Request::EndTrap { trap } => {
+                let (counter, _) = self.find(Descriptor(trap))?;
+                self.end_trap(counter);
+            }
             Request::PartAll { splicer } => self.network().part_all(splicer),
             Request::Totals { splicer } => {
                 let totals = self.network().moved.entry(splicer).or_default().totals;
@@ -162,6 +176,12 @@ impl Kernel {
                 self.retain(counter);
                 self.cues.listener = Some((counter, epoch_ns as i64));
                 self.cues.calls_before = self.recorder.so_far.calls;
+                Ok(descriptor)
+            }
+            NewFile::Trap(awaited) => {
+                let (descriptor, counter) =
+                    self.open_placeholder(Kind::Counter { is_semaphore: false }, EFD_NONBLOCK)?;
+                self.add_trap(counter, awaited);
                 Ok(descriptor)
             }
             NewFile::Appends => {

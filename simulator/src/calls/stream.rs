@@ -189,7 +189,7 @@ impl Kernel {
         let bytes = self.outgoing(transfer, count)?;
         self.record_output(&bytes);
         let copy = self.for_timeline(&bytes);
-        self.network().send(id, bytes, peer)?;
+        self.send_message(id, bytes, peer)?;
         if let Some(copy) = copy {
             self.trace_send(id, peer, copy);
         }

@@ -71,7 +71,7 @@ impl Kernel {
         }
     }
 
-    fn alert(&mut self, counter: FileId) {
+    pub(super) fn alert(&mut self, counter: FileId) {
         self.file(counter).count += 1;
         self.notify(counter, POLLIN);
         self.cues.is_alert = true;

@@ -242,6 +242,7 @@ impl Kernel {
         match file.kind {
             Kind::Socket(socket) => {
                 self.trace_close(socket);
+                self.forget_messages(socket);
                 self.network().close(socket);
             }
             Kind::Timer => self.timers.remove(TimerId::File(id)),

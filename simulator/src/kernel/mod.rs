@@ -13,6 +13,7 @@ mod inspector;
 mod instruction;
 mod lap;
 pub mod machine;
+mod messages;
 mod pace;
 mod place;
 mod preemption;
@@ -84,6 +85,7 @@ pub struct Kernel {
     schedule: schedule::Schedule,
     pub cues: cue::Cues,
     holds: BTreeMap<u64, hold::Hold>,
+    pub messages: messages::Messages,
     crashes: crash::Crashes,
     breakpoints: breakpoint::Breakpoints,
     preemptions: preemption::Preemptions,
@@ -152,6 +154,7 @@ pub fn run(simulation: &Simulation, used: Option<&mut UsedFiles>, probes: &Probe
         schedule: schedule::Schedule::new(simulation.stop_at_ns.unwrap_or(NEVER)),
         cues: cue::Cues::new(&simulation.cues),
         holds: BTreeMap::new(),
+        messages: Default::default(),
         crashes: crash::Crashes::default(),
         breakpoints: breakpoint::Breakpoints::new(probes),
         preemptions: preemption::Preemptions::default(),

@@ -32,7 +32,7 @@ impl Network {
         let is_opener = self.hosts[socket.host].ports.get(&local.port()).is_some_and(|bound| bound.contains(&id));
         let is_among_others =
             self.hosts.iter().position(|host| host.address() == Some(peer.ip())).is_some_and(|host| host != outside);
-        ((is_opener || is_among_others) && !self.held.contains_key(&ends)).then_some(ends)
+        ((is_opener || is_among_others) && !self.is_held(ends)).then_some(ends)
     }
 
     pub fn hold(&mut self, ends: [SocketAddr; 2]) {
@@ -41,6 +41,25 @@ impl Network {
 
     pub fn release(&mut self, ends: [SocketAddr; 2]) {
         self.held.remove(&ends).into_iter().flatten().for_each(|(from, packet)| self.transmit(from, packet));
+    }
+
+    pub fn is_held(&self, ends: [SocketAddr; 2]) -> bool {
+        self.held.contains_key(&ends)
+    }
+
+    /// Lets all packets between these ends arrive now and in their order, also those that are on their way.
+    pub fn release_at_once(&mut self, ends: [SocketAddr; 2]) {
+        self.release(ends);
+        let is_meant = |event: &Event| matches!(event, Event::Passage(_, packet) if [packet.from, packet.to] == ends);
+        for (_, event) in Vec::from_iter(self.events.extract_if(.., |_, event| is_meant(event))) {
+            self.schedule(self.now, event);
+        }
+    }
+
+    /// Drops the held packets of a socket, and resets its connection at both ends, as a firewall or a proxy can.
+    pub fn break_held(&mut self, id: SocketId, ends: [SocketAddr; 2]) {
+        self.held.remove(&ends);
+        self.drive(id, |connection| connection.abort(Some(Errno::ECONNRESET)));
     }
 
     pub(super) fn transmit(&mut self, from: HostId, packet: Packet) {

@@ -9,7 +9,7 @@ use super::{
 use crate::{
     client::{Answer, Client, ClientSpec, Endpoint, HostNames},
     future::BoxFuture,
-    history::Invocation,
+    history::{Invocation, ProcessId},
     launch::{FailedStarts, Launch},
     outcome::{CallError, Completion},
 };
@@ -43,6 +43,7 @@ pub struct ProgramClient {
     /// The reason why the program did not start, until an operation has reported it.
     start_error: Option<String>,
     start_limit: Duration,
+    is_reused: bool,
     /// The node that answered the last operation, if the program has said it.
     answered_by: Option<String>,
     log: Option<ClientLog>,
@@ -59,6 +60,7 @@ impl ProgramClient {
             program: None,
             start_error: None,
             start_limit: START_LIMIT_MIN,
+            is_reused: false,
             answered_by: None,
             log: None,
             failed_starts: Arc::default(),
@@ -82,6 +84,10 @@ impl ProgramClient {
 
     pub(crate) fn with_host_names(self, host_names: HostNames) -> ProgramClient {
         ProgramClient { host_names, ..self }
+    }
+
+    pub(crate) fn with_reuse(self, is_reused: bool) -> ProgramClient {
+        ProgramClient { is_reused, ..self }
     }
 
     /// Keeps the standard error of the programs.
@@ -205,6 +211,11 @@ impl Client for ProgramClient {
             }
             self.program.is_some()
         })
+    }
+
+    fn continue_as(&mut self, process: ProcessId) -> bool {
+        self.spec.process = process;
+        self.is_reused && self.program.is_some()
     }
 
     fn moves_on(&self) -> bool {

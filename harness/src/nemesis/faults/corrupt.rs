@@ -83,7 +83,7 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     let phrase = format!("corrupt {}", rule::percent(probability));
     let (impairs, before) = (probability > IMPAIRS_ABOVE, read(context).await);
     let Some((note, planned)) = rule::begin(context, planned, fault, &phrase, impairs).await else { return };
-    let counters = network.counters();
+    let counters = network.all_counters();
     let rule = network.add_rule(&fault.links, Rule::Corrupt { probability });
     context.keep_in_force(&planned, fault).await;
     network.remove_rule(rule);
@@ -91,7 +91,7 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
 
     let balances = settle(context, &before).await;
     let felt = LinkEvidence { what: "messages", how: "corrupted", count: |link| link.messages_corrupted };
-    rule::weigh(fault, &felt, &counters, &network.counters());
+    rule::weigh(fault, &felt, &counters, &network.all_counters());
     let sum = |part: fn(&Balance) -> u64| balances.values().map(part).sum::<u64>();
     let (rejected, unaccounted) = (sum(|balance| balance.rejected), sum(|balance| balance.unaccounted));
     let unexplained = sum(|balance| balance.unexplained);
@@ -130,13 +130,13 @@ async fn settle(context: &NemesisContext<'_>, before: &BTreeMap<String, Reading>
 
 /// Returns the current counts for every node.
 async fn read(context: &NemesisContext<'_>) -> BTreeMap<String, Reading> {
-    let (cluster, first) = (context.cluster, context.cluster.links().counters());
+    let (cluster, first) = (context.cluster, context.cluster.links().all_counters());
     let statuses = cluster.statuses().await.into_iter();
     let reading = statuses.map(|(node, status)| {
         let said = || status.ok().and_then(|status| status.frames_rejected);
         // The kernel's count does not depend on the node's processes.
         let by_kernel = cluster.checksum_errors(&node).map(|errors| (0, errors));
-        let last = cluster.links().counters();
+        let last = cluster.links().all_counters();
         let sums = |count: fn(&LinkCounters) -> u64| {
             [&first, &last].map(|all| all.iter().filter(|(link, _)| link.to == node).map(|(_, it)| count(it)).sum())
         };

@@ -40,7 +40,7 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     let (down, up) = (planned.parameters.time("down"), planned.parameters.time("up"));
     let phrase = format!("flap {} down {} up", Span(down), Span(up));
     let Some((note, planned)) = rule::begin(context, planned, fault, &phrase, true).await else { return };
-    let before = network.counters();
+    let before = network.all_counters();
     context.tell(fault);
     let mut cuts = 0;
     let wait = |time: Duration| context.wait_until(planned.end_ns.min(context.now() + time.as_nanos() as u64));
@@ -55,7 +55,7 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     }
     fault.healed = Some(context.now());
     let felt = LinkEvidence { what: "messages", how: "dropped", count: |link| link.messages_dropped };
-    rule::weigh(fault, &felt, &before, &network.counters());
+    rule::weigh(fault, &felt, &before, &network.all_counters());
     fault.evidence.numbers.insert("cuts".to_owned(), cuts);
     fault.evidence.note += &format!(", cut {cuts} times{note}");
 }

@@ -43,6 +43,7 @@ cfg_if! { if #[cfg(all())] {
     mod burst;
     mod preempt;
     mod stop;
+    mod message;
 }}
 
 pub(crate) use corrupt::UNEXPLAINED;

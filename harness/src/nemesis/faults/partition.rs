@@ -24,7 +24,7 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     let Some((chosen, planned)) = context.choose_links(planned, fault).await else { return };
     fault.kind = chosen.shape.to_owned();
 
-    let before = network.counters();
+    let before = network.all_counters();
     fault.started = Some(context.now());
     network.cut(&chosen.links);
     fault.links_cut = chosen.links;
@@ -36,7 +36,7 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     network.restore(&mended);
     fault.healed = left.is_empty().then(|| context.now());
 
-    let after = network.counters();
+    let after = network.all_counters();
     let felt = LinkEvidence { what: "messages", how: "dropped", count: |link| link.messages_dropped };
     rule::weigh(fault, &felt, &before, &after);
     let bytes = fault.links_cut.iter().map(|link| after[link].bytes_dropped - before[link].bytes_dropped).sum();

@@ -1,7 +1,7 @@
 //! Power failures: a node is killed, and of the data that it had not synced, none or only a part reaches the disk. The
 //! power fails during a sync, when there is data to lose. To undo the fault, the node is started again. The evidence is
 //! the wait status of the process, and how much data was not synced, according to the disk that the harness serves or to
-//! the node's last line on standard error.
+//! the node's last line on standard error. A dependency keeps all its data, and loses only its connections.
 
 use super::{kill::bring_all_back, *};
 use crate::{
@@ -80,7 +80,8 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     let begun = context.now();
     context.expect_deaths(&nodes);
     let victim = |node: &String| Some(Victim { node: node.clone(), pid: cluster.pid(node)? });
-    let (victims, patience) = match planned.parameters.count("sync") {
+    let has_dependency = nodes.iter().any(|node| cluster.is_dependency(node));
+    let (victims, patience) = match if has_dependency { 0 } else { planned.parameters.count("sync") } {
         0 => (nodes.iter().filter_map(victim).collect(), Duration::ZERO),
         sync => {
             let failure = InnerFault::PowerFailure { loss, at_sync: Some(sync) };
@@ -109,7 +110,10 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     }
     let is_unused = |node: &&str| cluster.disk(node).is_some_and(|disk| !disk.has_data());
     let unused: Vec<&str> = fault.nodes_down.iter().map(String::as_str).filter(is_unused).collect();
-    fault.evidence.effect = if failures > unused.len() as u64 { Effect::Installed } else { Effect::Indeterminate };
+    // A store without data is probably described wrongly. Among several roles, some need no files.
+    let may_lack_files = |node: &str| cluster.test().roles.len() > 1 || cluster.is_dependency(node);
+    let idle = unused.iter().filter(|node| !may_lack_files(node)).count();
+    fault.evidence.effect = if failures > idle as u64 { Effect::Installed } else { Effect::Indeterminate };
     fault.evidence.numbers.insert("power_failures".to_owned(), failures);
     let bytes: u64 =
         nodes.iter().filter_map(|node| fault.evidence.numbers.get(&format!("{node} bytes not synced"))).sum();
@@ -173,6 +177,9 @@ async fn die(
     };
     if ended.is_some() {
         return (time, ended);
+    }
+    if let Some(disk) = cluster.disk(node).filter(|_| cluster.is_dependency(node)) {
+        disk.sync_all();
     }
     // The node dies instead of answering, so an error is expected.
     let failure = InnerFault::PowerFailure { loss, at_sync: None };

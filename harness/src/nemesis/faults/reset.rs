@@ -30,7 +30,7 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     let impairs = every < Duration::from_millis(context.cluster.test().election_timeout_ms_max);
     let phrase = format!("reset every {}", Span(every));
     let Some((note, planned)) = rule::begin(context, planned, fault, &phrase, impairs).await else { return };
-    let before = network.counters();
+    let before = network.all_counters();
     network.reset(&fault.links);
     context.tell(fault);
     while context.pass(&planned, every).await && context.now() < planned.end_ns {
@@ -38,6 +38,6 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     }
     fault.healed = Some(context.now());
     let felt = LinkEvidence { what: "connections", how: "reset", count: |link| link.resets };
-    rule::weigh(fault, &felt, &before, &network.counters());
+    rule::weigh(fault, &felt, &before, &network.all_counters());
     fault.evidence.note += &note;
 }

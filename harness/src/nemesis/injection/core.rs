@@ -27,7 +27,7 @@ impl NemesisContext<'_> {
     /// Returns whether the effect of a fault on this link is to be undone now, which requires the same of both of its
     /// ends.
     pub fn mends_link(&self, link: &Link) -> bool {
-        self.mends(&link.from) && self.mends(&link.to)
+        [&link.from, &link.to].into_iter().all(|end| end == Link::CLIENTS || self.mends(end))
     }
 
     /// Returns the core. It is chosen when the first fault asks for it, before any fault is undone, and prefers nodes

@@ -1,9 +1,14 @@
 //! The choice of the links that a fault hits.
 
-use super::{Aim, PlannedFault, role, run::NemesisContext};
+use super::{
+    Aim, PlannedFault,
+    role::{self, ROLE},
+    run::NemesisContext,
+};
 use crate::{
     history::{Fault, Link},
     net::grudge::{self, Grudge, Shape},
+    system::{dependencies, tests_clients},
     world::ProcessState,
 };
 use std::collections::BTreeSet;
@@ -32,10 +37,21 @@ impl NemesisContext<'_> {
             Aim::Links(shape) => Some(shape),
             Aim::Nodes(_) | Aim::Named => None,
         };
-        let chosen = match shape {
+        let mut chosen = match shape {
             Some(shape) if planned.links.is_empty() => self.draw(shape, &planned, fault).await,
             _ => named(shape, self.cluster.nodes(), &planned, fault),
         };
+        if planned.links.is_empty() {
+            let more = self.further_links(&planned, &fault.nodes);
+            if more.iter().any(Link::is_of_clients) {
+                chosen.phrase = match chosen.links.is_empty() {
+                    true => format!("the links of clients to {}", fault.nodes.join(" ")),
+                    false => format!("{}, also for clients", chosen.phrase),
+                };
+            }
+            let more = Vec::from_iter(more.into_iter().filter(|link| !chosen.links.contains(link)));
+            chosen.links.extend(more);
+        }
         fault.summary.clone_from(&chosen.phrase);
         fault.links.clone_from(&chosen.links);
         if chosen.links.is_empty() {
@@ -43,6 +59,25 @@ impl NemesisContext<'_> {
             return None;
         }
         Some((chosen, planned))
+    }
+
+    /// Returns the links that a fault around these nodes hits besides those of its shape.
+    fn further_links(&self, planned: &PlannedFault, around: &[String]) -> Vec<Link> {
+        let (system, test) = (self.cluster.system(), self.cluster.test());
+        let is_of_all = planned.aim == Aim::Links(Shape::All);
+        let nodes = if is_of_all { role::candidates(planned, system, test) } else { around.to_vec() };
+        let mut links = Vec::new();
+        // The nodes of a role may talk only to their dependencies.
+        for other in dependencies(system, test).iter().filter(|_| planned.parameters.name(ROLE.name).is_some()) {
+            let pairs = nodes.iter().filter(|_| !nodes.contains(other)).flat_map(|node| [(node, other), (other, node)]);
+            links.extend(pairs.map(|(from, to)| Link { from: from.clone(), to: to.clone() }));
+        }
+        // No service is demanded while the links of clients are impaired, but a cluster has to serve without some of its nodes.
+        let has_programs = test.conventions().has_client_programs && (is_of_all || test.nodes == 1);
+        if planned.kind.reaches_clients(test) && (tests_clients(system, test) || has_programs) {
+            links.extend(nodes.iter().flat_map(|node| Link::of_clients(node)));
+        }
+        links
     }
 
     pub fn lives(&self, node: &str) -> bool {
@@ -96,7 +131,8 @@ fn named(shape: Option<Shape>, nodes: &[String], planned: &PlannedFault, fault: 
         fault.nodes.clone_from(part);
         format!("{} | {}", part.join(" "), others.join(" "))
     } else {
-        let about: BTreeSet<&String> = links.iter().map(|link| &link.from).collect();
+        let about: BTreeSet<&String> =
+            links.iter().map(|link| if link.from == Link::CLIENTS { &link.to } else { &link.from }).collect();
         fault.nodes = about.into_iter().cloned().collect();
         links.iter().map(Link::to_string).collect::<Vec<_>>().join(" ")
     };

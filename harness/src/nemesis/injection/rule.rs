@@ -74,13 +74,13 @@ pub(crate) async fn inject(
     let ruling = effect(&planned.parameters, context.cluster.test());
     let network = context.cluster.links();
     let Some((note, planned)) = begin(context, planned, fault, &ruling.phrase, ruling.impairs).await else { return };
-    let before = network.counters();
+    let before = network.all_counters();
     let rule = network.add_rule(&fault.links, ruling.rule);
     context.keep_in_force(&planned, fault).await;
     let left: Vec<Link> = fault.links.iter().filter(|link| !context.mends_link(link)).cloned().collect();
     network.remove_rule_from(rule, &|link| !left.contains(link));
     fault.healed = left.is_empty().then(|| context.now());
-    weigh(fault, &ruling.felt, &before, &network.counters());
+    weigh(fault, &ruling.felt, &before, &network.all_counters());
     fault.evidence.note += &note;
     fault.evidence.note += &left_note(&left);
 }

@@ -163,34 +163,8 @@ impl<'a> NemesisContext<'a> {
             planned: (planned.start_ns, planned.end_ns),
             ..Fault::default()
         };
-        let activity = &self.cluster.activity;
-        match self.await_turn(planned).await {
-            Ok(_) if *activity.is_quiet.borrow() => {
-                "a command had asked for a time without faults".clone_into(&mut fault.evidence.note);
-            }
-            Ok(_) if activity.later_seed.get().is_some() => {
-                "the run went on with another seed, and without new faults".clone_into(&mut fault.evidence.note);
-            }
-            Ok((mut planned, hold)) => {
-                activity.faults.send_modify(|faults| *faults += 1);
-                if !planned.kind.needs.starts_programs() {
-                    self.cluster.note_fault();
-                }
-                self.resolve_names(&mut planned).await;
-                fault.planned = (planned.start_ns, planned.end_ns);
-                let release = async {
-                    if hold.is_some() {
-                        tokio::select! {
-                            () = self.await_stage(planned.id, Stage::Begun) => {}
-                            () = self.cluster.sleep(HOLD_MAX) => {}
-                        }
-                    }
-                    drop(hold);
-                };
-                tokio::join!(biased; (planned.kind.inject)(self, &planned, &mut fault), release);
-                activity.faults.send_modify(|faults| *faults -= 1);
-            }
-            Err(why) => fault.evidence.note = why,
+        if let Err(why) = self.carry_out(planned, &mut fault).await {
+            fault.evidence.note = why;
         }
         self.reach(fault.id, Stage::Over);
         if fault.started.is_some() {
@@ -199,6 +173,45 @@ impl<'a> NemesisContext<'a> {
             self.sink.skipped(&fault)
         }
         fault
+    }
+
+    /// # Errors
+    /// Returns the reason why the fault did not begin.
+    async fn carry_out(&self, planned: &PlannedFault, fault: &mut Fault) -> Result<(), String> {
+        let activity = &self.cluster.activity;
+        let (mut planned, mut hold) = self.await_turn(planned).await?;
+        if *activity.is_quiet.borrow() {
+            return Err("a command had asked for a time without faults".to_owned());
+        } else if activity.later_seed.get().is_some() {
+            return Err("the run went on with another seed, and without new faults".to_owned());
+        }
+        let mut trap = None;
+        if planned.awaits_message() {
+            hold = None;
+            self.resolve_names(&mut planned).await;
+            trap = Some(self.await_message(&mut planned, fault).await?);
+        }
+        activity.faults.send_modify(|faults| *faults += 1);
+        if !planned.kind.needs.starts_programs() {
+            self.cluster.note_fault();
+        }
+        if trap.is_none() {
+            self.resolve_names(&mut planned).await;
+        }
+        fault.planned = (planned.start_ns, planned.end_ns);
+        let release = async {
+            if hold.is_some() {
+                tokio::select! {
+                    () = self.await_stage(planned.id, Stage::Begun) => {}
+                    () = self.cluster.sleep(HOLD_MAX) => {}
+                }
+            }
+            drop(hold);
+        };
+        tokio::join!(biased; (planned.kind.inject)(self, &planned, fault), release);
+        drop(trap);
+        activity.end_fault(self.cluster.now());
+        Ok(())
     }
 
     /// Waits until a fault has reached a stage.

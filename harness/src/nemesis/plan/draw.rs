@@ -4,6 +4,7 @@
 use super::{Aim, Family, FaultKind, Need, Parameters, Wait, contract, is_suitable, role, swarm::FamilySettings};
 use crate::{
     history::Link,
+    nemesis::are_named,
     seed,
     system::System,
     test::{Pacing, Test},
@@ -79,7 +80,13 @@ pub fn plan(test: &Test) -> Vec<PlannedFault> {
 /// As for [`plan`].
 pub fn plan_for(system: &dyn System, test: &Test) -> Vec<PlannedFault> {
     let mut faults = draw(test, &|kind| is_suitable(kind, system, test));
-    role::assign_actions(&mut faults, &system.actions(), test.seed);
+    // The user has not asked for a nemesis of `all` that the role lacks.
+    if test.role.is_some() && !are_named(test, system) {
+        faults.retain(|fault| is_suitable(fault.kind, system, test));
+        faults = PlannedFault::number(faults);
+    }
+    let actions = Vec::from_iter(system.actions().into_iter().filter(|action| test.aims_at(action.role.as_deref())));
+    role::assign_actions(&mut faults, &actions, test.seed);
     role::narrow(&mut faults, test);
     faults
 }

@@ -5,6 +5,7 @@ mod contract;
 pub(super) mod cue;
 pub(super) mod draw;
 pub(super) mod event;
+pub(super) mod message;
 pub(super) mod role;
 pub(super) mod round;
 pub(super) mod schedule;

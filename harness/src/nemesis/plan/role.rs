@@ -46,7 +46,7 @@ pub(crate) fn aim_of(action: &Action) -> Aim {
 pub(super) fn narrow(faults: &mut [PlannedFault], test: &Test) {
     for fault in faults {
         // These kinds have their own rules for the nodes that they concern.
-        let is_free = !matches!(fault.kind.needs, Need::Members | Need::Transfer | Need::Actions | Need::NewProgram);
+        let is_free = !matches!(fault.kind.needs, Need::Members | Need::Transfer | Need::Actions);
         if let Some(role) = test.role.as_ref().filter(|_| is_free) {
             fault.parameters.set_name(ROLE.name, role);
             if fault.aim == Aim::Nodes(Target::Leader) && test.roles.first().is_some_and(|first| first.name != *role) {
@@ -73,6 +73,9 @@ pub fn nodes_of_role(role: &str, test: &Test) -> Result<Vec<String>, String> {
 /// Returns the nodes that a fault can hit, by its role and its process.
 pub(crate) fn candidates(fault: &PlannedFault, system: &dyn System, test: &Test) -> Vec<String> {
     let mut nodes = of_role(fault, test);
+    if fault.kind.is_invasive() && fault.parameters.name(ROLE.name).is_none() {
+        nodes.retain(|node| !system.is_dependency(Some(test.role_name(node))));
+    }
     if let Some(process) = fault.parameters.name(PROCESS.name) {
         nodes.retain(|node| processes(node, system, test).iter().any(|name| name == process));
     }

@@ -5,6 +5,7 @@ use super::{
     Aim, Aims, EPISODE, Event, FAMILIES, Family, FaultKind, Need, Parameter, Parameters, PlannedFault, Target, Wait,
     call::BEFORE_WRITE,
     contract::breach,
+    message::AT_MESSAGE,
     role::{ROLE, nodes_of_role},
     wait::one_or_more,
 };
@@ -14,13 +15,13 @@ use crate::{
     net::grudge::Shape,
     seed,
     span::Span,
-    test::Test,
+    test::{NetworkKind, Test},
 };
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use std::{collections::BTreeMap, time::Duration};
 
 /// The parameters that a fault of any kind can have.
-static GENERAL: [Parameter; 3] = [ROLE, EPISODE, BEFORE_WRITE];
+static GENERAL: [Parameter; 4] = [ROLE, EPISODE, BEFORE_WRITE, AT_MESSAGE];
 
 /// The longest duration that a fault can have.
 const DURATION_MAX: Duration = Duration::from_secs(24 * 3600);
@@ -165,6 +166,8 @@ impl PlannedFault {
     pub(crate) fn checked(mut self, test: &Test) -> Result<PlannedFault, String> {
         let names = test.node_names();
         let ends = self.links.iter().flat_map(|link| [link.from.as_str(), link.to.as_str()]);
+        let ends = ends.filter(|end| *end != Link::CLIENTS || test.network != NetworkKind::Sandbox);
+        self.awaited_message().map(|message| message?.check(test)).transpose()?;
         for node in self.nodes.iter().map(String::as_str).chain(ends).chain(self.when.iter().filter_map(Wait::node)) {
             find_named("node", node, &names, String::as_str)?;
         }
@@ -175,7 +178,10 @@ impl PlannedFault {
         self.nodes.dedup();
         self.links.sort();
         self.links.dedup();
-        if matches!(self.kind.aims, Aims::Links(_)) && self.nodes.len() == names.len() {
+        if matches!(self.kind.aims, Aims::Links(_))
+            && self.nodes.len() == names.len()
+            && !(names.len() == 1 && self.kind.reaches_clients(test))
+        {
             return Err("`nodes` are all there are; name those to be parted from the others".to_owned());
         }
         match breach(&self, test.first_nodes().len()).filter(|_| !test.beyond_contract) {
@@ -208,6 +214,7 @@ impl PlannedFault {
     /// nothing, so its targets are still chosen when it begins.
     fn hit_again(&mut self, outcome: &Fault) {
         match self.aim {
+            _ if self.kind.traits.message_fate.is_some() => {}
             Aim::Links(_) if self.links.is_empty() => {
                 let links = if outcome.links.is_empty() { &outcome.links_cut } else { &outcome.links };
                 self.links.clone_from(links);
@@ -322,9 +329,12 @@ impl ScheduledFault {
     /// Determines the target, and checks that the fields that describe it do not contradict each other.
     fn aim(&self, kind: &FaultKind) -> Result<Aim, String> {
         let name = kind.name;
-        // An action has a target of its own.
-        let is_named =
-            !self.nodes.is_empty() || !self.links.is_empty() || self.role()?.is_some() || kind.needs == Need::Actions;
+        // An action has a target of its own, and a message has its sender.
+        let is_named = !self.nodes.is_empty()
+            || !self.links.is_empty()
+            || self.role()?.is_some()
+            || kind.needs == Need::Actions
+            || self.parameters.contains_key(AT_MESSAGE.name);
         match kind.aims {
             Aims::Links(_) => match &self.shape {
                 _ if self.target.is_some() => {

@@ -104,7 +104,8 @@ impl Actors for CommandRunner<'_> {
 
     fn gaps(&self) -> Vec<Gap> {
         let remark = |sentence: &String| Gap { weight: Weight::Remark, ..Gap::skipped(sentence.clone(), "") };
-        lock(&self.state).missing_tools.iter().map(remark).collect()
+        let state = lock(&self.state);
+        state.missing_tools.iter().map(remark).chain(state.suites.gaps()).collect()
     }
 
     fn ends(&self) -> CommandEnds {

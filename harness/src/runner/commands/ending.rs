@@ -244,7 +244,8 @@ impl<'a> Started<'a> {
             (Rule::DiskError, now.disk_errors != before.disk_errors),
             (Rule::Endless, may_be_endless),
         ];
-        EndFacts::new(manner, conditions)
+        let is_overdue = matches!(cut, Some(Cut::Timeout(_))) && runner.has_had_faults();
+        EndFacts { is_overdue, ..EndFacts::new(manner, conditions) }
     }
 
     /// Returns whether Whitewater has failed to serve the disk. The cluster reports that trouble.

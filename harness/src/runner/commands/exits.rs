@@ -4,13 +4,14 @@ use crate::{
     checker::{CheckResult, Record, Remark, Violation, Witness},
     crash,
     history::{Fault, Operation, Outcome},
+    mask::masked,
     nemesis,
     runner::actors::CommandEnds,
     test::{
         CommandKind::{self, Eventually, Finally},
         Commands,
     },
-    verdict::{End, Gap, GapKind, Identity, Judged, Manner, Origin, Rule, Weight},
+    verdict::{End, FailedTest, Gap, GapKind, Identity, Judged, Manner, Origin, Rule, Weight},
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -37,10 +38,14 @@ pub fn failures(record: &Record, ends: &CommandEnds) -> Judged {
     let mut known = BTreeMap::<_, BTreeSet<_>>::new();
     let mut found = Vec::new();
     for operation in failed {
-        let (violation, origin) = accuse(operation, &record.faults, ends.get(&operation.call));
+        let ended = ends.get(&operation.call);
+        let tests = ended.map_or(&[][..], |end| &end.facts.failed_tests);
+        let whole = tests.is_empty().then(|| accuse(operation, &record.faults, ended));
         let identities = known.entry(&operation.f).or_default();
-        if identities.len() < FAILURES_MAX && identities.insert(origin.identity.clone()) {
-            found.push((violation, origin));
+        for (violation, origin) in tests.iter().map(|test| accuse_test(operation, &record.faults, test)).chain(whole) {
+            if identities.len() < FAILURES_MAX && identities.insert(origin.identity.clone()) {
+                found.push((violation, origin));
+            }
         }
     }
     let count = |outcome| with_outcome(record, outcome).count() as u64;
@@ -93,6 +98,21 @@ fn accuse(operation: &Operation, faults: &[Fault], ended: Option<&End>) -> (Viol
         witness: Witness::None,
     };
     (violation, origin)
+}
+
+fn accuse_test(operation: &Operation, faults: &[Fault], test: &FailedTest) -> (Violation, Origin) {
+    let (command, end) = (operation.f.to_string(), operation.last_time());
+    let said = format!("{}: {}", test.name, test.error);
+    let violation = Violation {
+        property: format!("{}{command}", Commands::PROPERTY),
+        summary: format!("{command} failed in {said}"),
+        explanation: [Fault::around(faults, operation.call_time..=end)].into_iter().chain(test.lines.clone()).collect(),
+        time: Some(end),
+        witness: Witness::None,
+    };
+    let identity =
+        Identity::Command { command, message: format!("{}: {}", test.name.replace('*', ""), masked(&test.error)) };
+    (violation, Origin { said, ..Origin::new(identity, operation.node.as_deref()) })
 }
 
 /// Returns what the commands have not tested.

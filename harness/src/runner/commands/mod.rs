@@ -3,12 +3,15 @@
 
 mod actors;
 mod ending;
+mod errors;
 mod evidence;
 mod exits;
 mod first;
+mod junit;
 mod place;
 mod process;
 mod quiet;
+mod suite;
 mod walk;
 
 pub use exits::{check_commands, remarks_on_commands};
@@ -83,6 +86,9 @@ struct State {
     has_failed: bool,
     /// The names of the commands that have succeeded.
     succeeded: BTreeSet<String>,
+    /// Those that have done so while no fault was in force. An endless driver may end only because of an error.
+    succeeded_calmly: BTreeSet<String>,
+    suites: suite::Suites,
     /// The commands that have ignored a bad access which no disk error came before.
     crashed_without_error: BTreeSet<String>,
     has_driven: bool,
@@ -132,6 +138,7 @@ impl<'a> CommandRunner<'a> {
         state.has_driven |= completion.outcome == Outcome::Ok && CommandKind::is(name, CommandKind::DRIVERS);
         if completion.outcome == Outcome::Ok {
             state.succeeded.insert(name.to_owned());
+            state.succeeded_calmly.extend((*self.cluster.activity.faults.borrow() == 0).then(|| name.to_owned()));
         }
         state.has_unfinished |= completion.outcome == Outcome::Info;
         if completion.outcome == Outcome::Ok && CommandKind::is(name, &[First]) {
@@ -193,10 +200,10 @@ impl<'a> CommandRunner<'a> {
                 && let Some(started) = self.start(name, node)?
             {
                 let is_singleton = CommandKind::is(name, &[Singleton]);
-                let has_to_end = started.has_to_end();
+                let (has_to_end, name) = (started.has_to_end(), started.name.clone());
                 let patience = async move {
                     tokio::join!(told(over), told(healed));
-                    self.patience(is_singleton || has_to_end()).await
+                    self.patience(&name, is_singleton || has_to_end()).await
                 };
                 let process = idle.pop().expect("the command was drawn for an idle process");
                 running.push(self.perform(clients, process, started, Box::pin(unless(abort, patience))));
@@ -227,6 +234,10 @@ impl<'a> CommandRunner<'a> {
         Ok(next_process)
     }
 
+    fn has_had_faults(&self) -> bool {
+        self.cluster.activity.calm_before(self.cluster.now()).is_some()
+    }
+
     fn open_nodes<'p>(&self, place: &'p Place) -> Vec<&'p String> {
         place.nodes.iter().filter(|node| self.can_start(place, node)).collect()
     }
@@ -237,11 +248,15 @@ impl<'a> CommandRunner<'a> {
 
     /// Waits for as long as a command may go on after the faults. A driver may run for ever, so it gets the whole timeout
     /// only if the verdict needs its end.
-    async fn patience(&self, is_awaited: bool) -> Cut {
+    async fn patience(&self, name: &str, is_awaited: bool) -> Cut {
         let recovery = Duration::from_millis(self.cluster.test().recovery_ms);
         let is_needed = || {
             let state = lock(&self.state);
-            is_awaited || !state.has_driven || !state.has_unfinished && !self.commands.of(&[Finally]).is_empty()
+            let may_hang = self.has_had_faults() && state.succeeded_calmly.contains(name);
+            is_awaited
+                || may_hang
+                || !state.has_driven
+                || !state.has_unfinished && !self.commands.of(&[Finally]).is_empty()
         };
         let sooner = async {
             sleep(recovery).await;

@@ -71,6 +71,7 @@ pub(super) struct Started<'a> {
     child: Child,
     group: Group,
     pub launch: Launch,
+    pub junit: PathBuf,
     output: PathBuf,
     /// Writes that file.
     log: Output,
@@ -108,6 +109,8 @@ impl CommandRunner<'_> {
         command.env("WHITEWATER_NOTES", notes).env("ANTITHESIS_STOP_FAULTS", quiet::program(&self.folder));
         command.env("WHITEWATER_NODE", node).env("WHITEWATER_NODES", cluster.nodes().join(","));
         command.env("WHITEWATER_FIRST", if self.unfinished_first().is_some() { "unfinished" } else { "done" });
+        let junit = output.with_extension("xml");
+        command.env("WHITEWATER_JUNIT", &junit);
         let seed = cluster.activity.later_seed.get().copied().unwrap_or(cluster.test().seed);
         // Shells compute with signed numbers.
         command.env("WHITEWATER_SEED", (seed::derive(seed, &format!("command/{number}")) >> 1).to_string());
@@ -146,6 +149,7 @@ impl CommandRunner<'_> {
             child,
             group,
             launch,
+            junit,
             output,
             log,
             log_error,
@@ -181,8 +185,10 @@ impl Started<'_> {
             drivers.send_modify(|(running, last)| (*running, *last) = (*running - 1, self.begun.elapsed()))
         });
         let (text, lines) = self.take_output(status)?;
-        let finished = self.finished(status, cut.filter(|_| is_killed(status)), &text, lines);
-        self.keep_output(&text, finished.completion.outcome, finished.completion.error.as_deref().unwrap_or("ok"))?;
+        let mut finished = self.finished(status, cut.filter(|_| is_killed(status)), &text, lines.clone());
+        self.judge_tests(&mut finished, &text, &lines);
+        let success = if status.success() { "ok" } else { "only expected errors" };
+        self.keep_output(&text, finished.completion.outcome, finished.completion.error.as_deref().unwrap_or(success))?;
         match self.group.exists() {
             true => lock(&self.runner.state).left_behind.push(self.group),
             false => self.assertions.iter().for_each(|file| file.retire_after(status)),

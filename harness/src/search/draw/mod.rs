@@ -14,13 +14,16 @@ pub(super) use settings::{SMALL_CLUSTER, STATEFUL_WORKLOADS};
 pub(super) use timeline::{Place, Timeline};
 
 use super::{
-    Measurements, Settings, Space, State, Trial, cause,
-    cost::{Costs, Effort},
+    Measurements, Settings, Space, State, Trial,
+    budget::TRIAL_PARTS,
+    cause,
+    cost::{CHEAP, Costs, Effort},
     space::LENGTH_MIN,
 };
 use crate::{
     nemesis::{self, AtCall, FaultKind, Need, Purpose},
     seed,
+    test::Test,
 };
 use pattern::Step;
 use rand::{RngExt, rngs::Xoshiro256PlusPlus, seq::IndexedRandom};
@@ -30,6 +33,8 @@ pub(super) type Rng = Xoshiro256PlusPlus;
 
 /// A trial takes at most this part of the rest of the budget, so that a short search has several trials.
 const PARTS_MIN: u32 = 4;
+/// Twice the usual default for the timeouts and the leases of libraries.
+const TIMEOUT_MAX: Duration = Duration::from_secs(120);
 
 /// The only probabilities with which a trial gets a feature. No measurement could justify finer ones.
 pub(super) trait Chance: RngExt {
@@ -115,6 +120,13 @@ impl<'a> Draw<'a> {
             true => length.mul_f64(self.effort.length),
             false => length.min(self.left / PARTS_MIN).max(LENGTH_MIN),
         }
+    }
+
+    /// Returns the length of the longest fault that the budget allows. It grows with the search, so that cheap trials come first.
+    pub fn longest_fault(&self, test: &Test) -> Duration {
+        let affordable =
+            self.costs.length_for(test, (self.left / TRIAL_PARTS / 2).min(CHEAP * (1 + self.number as u32 / 8)));
+        if test.deterministic { affordable.min(TIMEOUT_MAX).max(test.fail_over()) } else { test.fail_over() }
     }
 
     /// Returns whether a cluster can have this pattern at exact times, which only a simulation keeps.

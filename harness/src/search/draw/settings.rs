@@ -16,6 +16,8 @@ pub(in crate::search) const STATEFUL_WORKLOADS: [&str; 3] = ["watch", "lease", "
 const BEARABLE_VALUE_BYTES: u64 = 4096;
 /// One client stays at each node. Each further one looks for the leader, with a new program for each node that it tries.
 const MOVING_CLIENTS: usize = 2;
+/// The commands of an application that run at a time, and that start in a second. Two can race, and each start costs much.
+const PLAIN_COMMANDS: usize = 2;
 
 impl Draw<'_> {
     /// Draws the settings of the cluster, and the workload unless one is given.
@@ -85,12 +87,14 @@ impl Space {
 
     /// Returns the settings of a small cluster under a moderate load.
     pub(in crate::search) fn plain_settings(&self, seed: u64) -> Settings {
+        let starts_programs = self.is_application() && self.usual.commands.is_some();
+        let clients = self.clients(SMALL_CLUSTER, 1);
         Settings {
             seed,
             workload: self.workloads.first().cloned(),
             nodes: Some(SMALL_CLUSTER),
-            clients: Some(self.clients(SMALL_CLUSTER, 1)),
-            rate: Some(self.rate_up_to(PLAIN_RATE)),
+            clients: Some(if starts_programs { clients.min(PLAIN_COMMANDS) } else { clients }),
+            rate: Some(self.rate_up_to(if starts_programs { PLAIN_COMMANDS as f64 } else { PLAIN_RATE })),
             ..Settings::default()
         }
     }

@@ -10,7 +10,7 @@ use crate::{
     search::{Trial, space::LENGTH_MIN},
     seed,
     shrink::cut::beginning_before,
-    system::Action,
+    system::{Action, dependencies},
     test::Test,
 };
 use rand::{RngExt, seq::IndexedRandom};
@@ -40,8 +40,10 @@ pub struct Timeline {
     /// Whether the trial may have faults that last until availability is judged.
     pub(super) tests_availability: bool,
     pub(super) has_trace: bool,
-    /// The nodes of the first role. In the present episode, the first one stands for the leader.
+    /// The nodes of the first role, or those of the application if that is a single node of a dependency. In the present
+    /// episode, the first one stands for the leader.
     pub(super) nodes: Vec<String>,
+    dependencies: Vec<String>,
     /// The share of its operations that a burst keeps.
     pub load: f64,
     /// The group of the last fault that was drawn, and that of the main fault of the episode.
@@ -65,6 +67,10 @@ impl Draw<'_> {
         // Such faults outlast a shortened trial, and take too much of the budget under longer election timeouts.
         let has_time = self.rng.random::<f64>() < self.effort.length && test.fail_over() <= space.usual.fail_over();
         let episodes = trial.faults.iter().filter_map(|fault| fault.parameters.name(EPISODE.name)?.parse().ok());
+        let dependencies = dependencies(&*space.system, test);
+        let own = Vec::from_iter(test.node_names().into_iter().filter(|node| !dependencies.contains(node)));
+        let is_first_passed_over =
+            matches!(&test.first_nodes()[..], [only] if dependencies.contains(only)) && !own.is_empty();
         Timeline {
             rng: seed::rng(self.rng.random(), "timeline"),
             kinds,
@@ -74,7 +80,8 @@ impl Draw<'_> {
             has_bursts: false,
             tests_availability: trial.is_bearable && has_time,
             has_trace: space.profile.has_trace,
-            nodes: test.first_nodes(),
+            nodes: if is_first_passed_over { own } else { test.first_nodes() },
+            dependencies,
             load: self.effort.load,
             last_group: Group::Leader,
             main_group: Group::Leader,
@@ -181,6 +188,8 @@ impl Timeline {
             (Aims::Nodes(_), ..) if group == Group::All && step.message.is_some() => {
                 Place::Chosen(Aim::Nodes(Target::All))
             }
+            // A single node has only the links of its clients.
+            (Aims::Links(_), ..) if self.trial.test.nodes == 1 => Place::Nodes(nodes),
             (Aims::Links(_), _, Links::Incoming) => Place::Links(self.links_to(&nodes)),
             (Aims::Links(_), ..) if is_partial || nodes.len() == self.trial.test.nodes => {
                 Place::Links(self.links(&nodes))
@@ -237,6 +246,9 @@ impl Timeline {
         }
         match place {
             Place::Links(links) if links.is_empty() => return None,
+            Place::Nodes(nodes) if kind.is_invasive() && nodes.iter().any(|it| self.dependencies.contains(it)) => {
+                return None;
+            }
             Place::Links(links) => fault.links = links,
             Place::Nodes(nodes) => fault.nodes = nodes,
             Place::Chosen(aim) => fault.aim = aim,

@@ -14,6 +14,7 @@ use crate::{
             Chance, Draw, LONG_VALUE_BYTES, Place, SIMULATED_RATE_MAX, Timeline, kind_for, patterns::BESIDE_CRASHES,
         },
     },
+    system::dependencies,
 };
 use rand::{RngExt, seq::IndexedRandom};
 use serde::{Deserialize, Serialize};
@@ -47,7 +48,9 @@ impl Source for CrashLoops {
         let Settings { workload, reads, snapshot_bytes, .. } = drawn;
         let plain = space.plain_settings(draw.seed);
         let trial = space.trial(Settings { workload, reads, snapshot_bytes, value_bytes, rate, ..plain })?;
-        let nodes = trial.test.first_nodes();
+        let spared = dependencies(&*space.system, &trial.test);
+        let mut nodes = if spared.is_empty() { trial.test.first_nodes() } else { trial.test.node_names() };
+        nodes.retain(|node| !spared.contains(node));
         let absent = if nodes.len() > 1 && draw.rng.seldom() { nodes.choose(&mut draw.rng) } else { None };
         let mut timeline = draw.timeline(trial);
         let end = draw.last_start();

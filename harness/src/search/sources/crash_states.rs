@@ -4,7 +4,7 @@
 use super::{Ended, MARGIN, Source};
 use crate::{
     nemesis::{AtCall, PlannedFault},
-    points::{Passing, TriedState},
+    points::{Passing, Point, TriedState},
     search::{
         Settings, Space, State, Trial,
         corpus::Corpus,
@@ -121,7 +121,7 @@ impl Source for CrashStates {
         let coverage = &mut state.coverage;
         for TriedState { passing, case, crash, .. } in &recording.states {
             cases.by_id.entry(*case).or_default().states += 1;
-            if let Some(key) = coverage.points.add(&test.variant, &passing.point, ended.now_s) {
+            if let Some(key) = coverage.points.add(&test.variant, &Point::File(passing.point.clone()), ended.now_s) {
                 coverage.points.count(&key, (*crash).into());
             }
             if let Some(kind) = ended.space.kind_for_crash(*crash) {

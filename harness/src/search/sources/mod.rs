@@ -11,6 +11,7 @@ mod events;
 mod failovers;
 mod long_faults;
 mod maintenance;
+mod outages;
 mod races;
 mod random;
 mod scenarios;
@@ -24,23 +25,25 @@ use serde_json::Value;
 use simulator::Observations;
 use std::time::Duration;
 
-/// The sources, each with its weight for a server and for a machine that only runs commands. A source gets time in proportion
-/// to its weight, as long as it has trials.
+/// The sources, each with its weight for a server, for a machine that only runs commands, and for an application. A source gets
+/// time in proportion to its weight, as long as it has trials.
 pub(super) const SOURCES: &[Entry] = &[
-    Entry::of::<crash_states::CrashStates>("crash-states", 1, 8),
-    Entry::of::<breadth::Breadth>("breadth", 4, 1),
-    Entry::of::<crash_points::CrashPoints>("crash-points", 1, 6),
-    Entry::of::<crash_loops::CrashLoops>("crash-loops", 8, 1),
-    Entry::of::<catch_ups::CatchUps>("catch-ups", 4, 1),
-    Entry::of::<maintenance::Maintenance>("maintenance", 6, 2),
-    Entry::of::<absences::Absences>("absences", 8, 1),
-    Entry::of::<failovers::Failovers>("failovers", 5, 1),
-    Entry::of::<episodes::Episodes>("episodes", 3, 2),
-    Entry::of::<scenarios::Scenarios>("scenarios", 3, 1),
-    Entry::of::<events::Events>("events", 1, 1),
-    Entry::of::<long_faults::LongFaults>("long-faults", 3, 1),
-    Entry::of::<races::Races>("races", 1, 8),
-    Entry::of::<random::Random>("random", 3, 1),
+    Entry::of::<crash_states::CrashStates>("crash-states", 1, 8, 1),
+    Entry::of::<breadth::Breadth>("breadth", 4, 1, 1),
+    Entry::of::<crash_points::CrashPoints>("crash-points", 1, 6, 1),
+    Entry::of::<crash_loops::CrashLoops>("crash-loops", 8, 1, 1),
+    Entry::of::<catch_ups::CatchUps>("catch-ups", 4, 1, 1),
+    Entry::of::<maintenance::Maintenance>("maintenance", 6, 2, 1),
+    Entry::of::<absences::Absences>("absences", 8, 1, 1),
+    Entry::of::<failovers::Failovers>("failovers", 5, 1, 1),
+    Entry::of::<episodes::Episodes>("episodes", 3, 2, 1),
+    Entry::of::<scenarios::Scenarios>("scenarios", 3, 1, 1),
+    Entry::of::<events::Events>("events", 1, 1, 1),
+    Entry::of::<long_faults::LongFaults>("long-faults", 3, 1, 1),
+    Entry::of::<races::Races>("races", 1, 8, 1),
+    Entry::of::<random::Random>("random", 3, 1, 1),
+    Entry::of::<outages::Outages>("outages", 1, 1, 4),
+    Entry::of::<crash_points::Messages>("messages", 1, 1, 8),
 ];
 /// The factor for the weight of a source that has untried targets.
 const UNTRIED_FACTOR: u32 = 3;
@@ -118,12 +121,13 @@ pub(super) struct Entry {
     pub name: &'static str,
     for_server: u32,
     for_commands: u32,
+    for_application: u32,
     pub new: fn() -> Box<dyn Source>,
     pub load: fn(Value) -> serde_json::Result<Box<dyn Source>>,
 }
 
 impl Entry {
-    const fn of<S>(name: &'static str, for_server: u32, for_commands: u32) -> Entry
+    const fn of<S>(name: &'static str, for_server: u32, for_commands: u32, for_application: u32) -> Entry
     where
         S: Source + Default + DeserializeOwned + 'static,
     {
@@ -131,13 +135,18 @@ impl Entry {
             name,
             for_server,
             for_commands,
+            for_application,
             new: || Box::new(S::default()),
             load: |state| Ok(Box::new(serde_json::from_value::<S>(state)?)),
         }
     }
 
     pub fn weight(&self, source: &dyn Source, space: &Space) -> u32 {
-        let weight = if space.profile.has_server { self.for_server } else { self.for_commands };
+        let weight = match space.profile.has_server {
+            true if space.is_application() => self.for_application,
+            true => self.for_server,
+            false => self.for_commands,
+        };
         weight * if source.has_untried() { UNTRIED_FACTOR } else { 1 }
     }
 }

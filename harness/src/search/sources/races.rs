@@ -114,5 +114,6 @@ fn kind_of(space: &Space) -> Option<&'static FaultKind> {
     let usual = &space.usual;
     let is_free = ["nemesis", "role", "process"].iter().all(|setting| space.is_free(setting));
     let is_allowed = usual.deterministic && usual.elections_max.is_none() && is_free;
-    Some(pauses::kind()).filter(|kind| is_allowed && !usual.skips(kind.name))
+    Some(pauses::kind())
+        .filter(|kind| is_allowed && !usual.skips(kind.name) && nemesis::is_suitable(kind, &*space.system, usual))
 }

@@ -28,6 +28,9 @@ pub struct Coverage {
     #[doc(hidden)]
     #[serde(default)]
     pub points: Points,
+    #[doc(hidden)]
+    #[serde(default)]
+    pub messages: Points,
     /// The judged trials of each scenario that the system allows.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -105,13 +108,14 @@ impl Coverage {
         }
         self.moments.merge(other.moments);
         self.points.merge(Vec::from(other.points));
+        self.messages.merge(Vec::from(other.messages));
     }
 
     /// Returns the times at which situations, overlaps and events were first seen, in order.
     pub fn discoveries(&self) -> Vec<f64> {
         let mut times: Vec<f64> = self.situations.values().flatten().chain(self.overlaps.values()).copied().collect();
         times.extend(self.moments.0.values().map(|row| row.first_s));
-        times.extend(self.points.rows().map(|row| row.first_s));
+        times.extend(self.points.rows().chain(self.messages.rows()).map(|row| row.first_s));
         times.sort_by(f64::total_cmp);
         times
     }

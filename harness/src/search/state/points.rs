@@ -2,7 +2,7 @@
 
 use crate::{
     disk::FileCall,
-    points::{Crash, Names, Point},
+    points::{Crash, FilePoint, Names, Point},
 };
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -16,16 +16,23 @@ pub(in crate::search) enum Way {
     Kill,
     Power,
     Error,
+    Pause,
+    /// A message comes late.
+    Hold,
+    /// The connection of a message breaks.
+    Break,
 }
 
 impl Way {
-    /// Returns the ways for a call, the most promising one first. A sync changes nothing that a kill leaves, and the changes
-    /// of names decide from which files a program starts.
-    pub fn in_order(call: FileCall) -> [Way; 3] {
-        match call {
-            FileCall::Sync => [Way::Power, Way::Error, Way::Kill],
-            FileCall::Write => [Way::Error, Way::Kill, Way::Power],
-            _ => [Way::Kill, Way::Power, Way::Error],
+    /// Returns the ways for a point, the most promising one first. A sync changes nothing that a kill leaves, and the
+    /// changes of names decide from which files a program starts. Only a lost answer leaves a request executed and unknown.
+    pub fn in_order(point: &Point) -> &'static [Way] {
+        match point {
+            Point::File(FilePoint { call: FileCall::Sync, .. }) => &[Way::Power, Way::Error, Way::Kill],
+            Point::File(FilePoint { call: FileCall::Write, .. }) => &[Way::Error, Way::Kill, Way::Power],
+            Point::File(_) => &[Way::Kill, Way::Power, Way::Error],
+            Point::Message(point) if point.kind.is_answer => &[Way::Break, Way::Hold, Way::Kill, Way::Pause],
+            Point::Message(_) => &[Way::Kill, Way::Pause, Way::Hold, Way::Break],
         }
     }
 }
@@ -58,6 +65,12 @@ pub struct PointRow {
     pub kills: u64,
     pub power_failures: u64,
     pub errors: u64,
+    #[serde(default)]
+    pub pauses: u64,
+    #[serde(default)]
+    pub holds: u64,
+    #[serde(default)]
+    pub breaks: u64,
 }
 
 impl PointRow {
@@ -66,11 +79,14 @@ impl PointRow {
             Way::Kill => self.kills,
             Way::Power => self.power_failures,
             Way::Error => self.errors,
+            Way::Pause => self.pauses,
+            Way::Hold => self.holds,
+            Way::Break => self.breaks,
         }
     }
 
     pub fn is_tried(&self) -> bool {
-        self.kills + self.power_failures + self.errors > 0
+        Way::in_order(&self.point).iter().any(|way| self.tries(*way) > 0)
     }
 }
 
@@ -85,10 +101,24 @@ impl Points {
 
     /// Adds a point if it is new. Returns the key that stands for it, unless the table is full.
     pub(in crate::search) fn add(&mut self, variant: &Option<String>, point: &Point, now_s: f64) -> Option<Key> {
-        let key = (variant.clone(), self.names.fold(point));
+        let folded = match point {
+            Point::File(point) => Point::File(self.names.fold(point)),
+            Point::Message(point) => Point::Message(self.names.fold_message(point)),
+        };
+        let key = (variant.clone(), folded);
         if self.rows.len() < POINTS_MAX {
             let (variant, point) = key.clone();
-            let new = PointRow { variant, point, first_s: now_s, kills: 0, power_failures: 0, errors: 0 };
+            let new = PointRow {
+                variant,
+                point,
+                first_s: now_s,
+                kills: 0,
+                power_failures: 0,
+                errors: 0,
+                pauses: 0,
+                holds: 0,
+                breaks: 0,
+            };
             self.rows.entry(key.clone()).or_insert(new);
         }
         self.rows.contains_key(&key).then_some(key)
@@ -100,6 +130,9 @@ impl Points {
             Way::Kill => row.kills += 1,
             Way::Power => row.power_failures += 1,
             Way::Error => row.errors += 1,
+            Way::Pause => row.pauses += 1,
+            Way::Hold => row.holds += 1,
+            Way::Break => row.breaks += 1,
         }
     }
 
@@ -112,6 +145,9 @@ impl Points {
             row.kills += other.kills;
             row.power_failures += other.power_failures;
             row.errors += other.errors;
+            row.pauses += other.pauses;
+            row.holds += other.holds;
+            row.breaks += other.breaks;
         }
     }
 }

@@ -39,8 +39,10 @@ impl State {
             ));
         }
         let points = || self.coverage.points.rows();
-        let untried = Some(points().filter(|point| !point.is_tried()).count()).filter(|untried| *untried > 0);
-        remarks.extend(untried.map(|untried| format!("crash points without a try: {untried} of {}", points().len())));
+        for (name, table) in [("crash points", &self.coverage.points), ("kinds of messages", &self.coverage.messages)] {
+            let untried = table.rows().filter(|point| !point.is_tried()).count();
+            remarks.extend((untried > 0).then(|| format!("{name} without a try: {untried} of {}", table.rows().len())));
+        }
         let kinds = FAMILIES.iter().flat_map(|family| family.kinds);
         let mut of_errors = kinds.filter(|kind| kind.traits.at_call == Some(AtCall::Error));
         let without_error = points().filter(|point| point.errors == 0).count();

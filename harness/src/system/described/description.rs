@@ -5,7 +5,7 @@ use crate::{
     client::program::all_requests,
     nearest::find_named,
     span::Span,
-    system::{ActionTarget, Endings, LogRules},
+    system::{ActionTarget, Endings, LogRules, Pattern},
     test::{FIRST_ROLE, Needs, RaftSettings, Role, Source},
 };
 use nix::sys::signal::Signal::{self, SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGWINCH};
@@ -115,6 +115,7 @@ pub struct CommandsDescription {
     pub timeout: Option<Span>,
     pub endings: Endings,
     pub(super) faults_in_first: bool,
+    pub(super) expected: Vec<Pattern>,
 }
 
 /// Deserializes a name, or a list of names.
@@ -231,6 +232,10 @@ pub struct NodeDescription {
     pub(super) count: Option<usize>,
     pub(super) clients: Option<bool>,
     pub(super) needs: Option<Needs>,
+    #[serde(default)]
+    pub(super) dependency: bool,
+    #[serde(default)]
+    pub(super) supervised: bool,
 }
 
 fn stop_signal<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Signal>, D::Error> {
@@ -264,6 +269,8 @@ pub struct ClientDescription {
     pub access: Access,
     /// The requests that are supported; `None` for all that the protocol has.
     pub operations: Option<Vec<OperationName>>,
+    /// Whether a program goes on after it has answered with an unknown outcome.
+    pub(super) reuse: bool,
 }
 
 impl ClientDescription {
@@ -298,6 +305,8 @@ struct ClientTable {
     command: Option<CommandLine>,
     protocol: Option<Protocol>,
     port: Option<u16>,
+    #[serde(default)]
+    reuse: bool,
     operations: Option<Vec<OperationName>>,
 }
 
@@ -305,7 +314,10 @@ impl TryFrom<ClientTable> for ClientDescription {
     type Error = &'static str;
 
     fn try_from(table: ClientTable) -> Result<ClientDescription, &'static str> {
-        let ClientTable { command, protocol, port, operations } = table;
+        let ClientTable { command, protocol, port, operations, reuse } = table;
+        if reuse && command.is_none() {
+            return Err("`reuse` is only for a client with a `command`");
+        }
         let access = match (command, protocol, port) {
             (Some(_), None, None) if operations.is_none() => {
                 return Err(
@@ -317,7 +329,7 @@ impl TryFrom<ClientTable> for ClientDescription {
             (None, Some(_), None) => return Err("`port` is missing; it is the port at which nodes speak `protocol`"),
             _ => return Err("a client has either a `command`, or a `protocol` and a `port`"),
         };
-        Ok(ClientDescription { access, operations })
+        Ok(ClientDescription { access, operations, reuse })
     }
 }
 

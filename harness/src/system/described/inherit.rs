@@ -14,7 +14,7 @@ impl Description {
     pub(super) fn completed(mut self) -> Description {
         if let Some(api) = self.http.take_if(|_| matches!(self.client.access, Access::None)) {
             let operations = Some(api.names().map(|name| OperationName(name.to_owned())).collect());
-            self.client = ClientDescription { access: Access::Http(Arc::new(api)), operations };
+            self.client = ClientDescription { access: Access::Http(Arc::new(api)), operations, reuse: false };
         }
         let needs_server =
             !matches!(self.client.access, Access::None) || self.node.ready != Ready::Missing || !self.roles.is_empty();

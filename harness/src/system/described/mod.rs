@@ -21,7 +21,7 @@ pub use mistake::Mistake;
 pub(crate) use verdict::MESSAGES;
 
 use super::{
-    Action, BoxFuture, Change, CommandRules, Joining, LogRules, Membership, NodeSpec, NodeStatus, Profile,
+    Action, BoxFuture, Change, CommandRules, Joining, LogRules, Membership, NodeSpec, NodeStatus, Pattern, Profile,
     StatusPoller, System,
 };
 use crate::{
@@ -44,6 +44,7 @@ use description::{Access, NodeDescription, Protocol};
 use log::Log;
 use nix::sys::signal::Signal;
 use node::{LeaderPoller, LeaderSource, Node};
+use ready::Ready;
 use start::{Start, command_of};
 use std::{
     collections::BTreeSet,
@@ -266,7 +267,7 @@ impl System for DescribedSystem {
         match &self.description.client.access {
             Access::Program(command) => {
                 let node = home.expect("clients use nodes that were started");
-                Box::new(node.client(command, &node.values, spec))
+                Box::new(node.client(command, &node.values, spec).with_reuse(self.description.client.reuse))
             }
             Access::Http(api) => {
                 let node = home.expect("clients use nodes that were started");
@@ -310,6 +311,26 @@ impl System for DescribedSystem {
         if is_plain { Vec::new() } else { self.description.all_roles() }
     }
 
+    fn is_dependency(&self, role: Option<&str>) -> bool {
+        self.description.of_role(role).dependency
+    }
+
+    fn is_supervised(&self, role: &str) -> bool {
+        self.description.of_role(Some(role)).supervised
+    }
+
+    fn installed_server(&self, role: &str) -> Option<String> {
+        let NodeDescription { command, ready, .. } = self.description.of_role(Some(role));
+        let is_own = |word: &str| Path::new(word).is_relative() && self.folder.join(word).exists();
+        let has_data = command.templates().iter().any(|word| word.text().contains("{data}"));
+        let is_server = has_data || matches!(ready, Ready::Tcp(_) | Ready::Command(_));
+        command.files().next().filter(|_| is_server && !command.files().any(is_own)).map(str::to_owned)
+    }
+
+    fn expected_errors(&self) -> &[Pattern] {
+        &self.description.commands.expected
+    }
+
     fn actions(&self) -> Vec<Action> {
         let actions = self.description.actions.iter();
         actions.map(|(name, it)| Action { name: name.clone(), target: it.target, role: it.role.clone() }).collect()
@@ -347,7 +368,8 @@ impl System for DescribedSystem {
 
     fn starts_unaided(&self) -> bool {
         let Description { cluster, has_server, .. } = &self.description;
-        let is_plain = |(_, node): (_, &NodeDescription)| node.setup.is_none() && node.first_command.is_none();
+        let is_plain =
+            |(_, node): (_, &NodeDescription)| node.setup.is_none() && node.first_command.is_none() && !node.dependency;
         let has_setup = cluster.setup.is_some() || cluster.setup_complete == Some(true);
         *has_server && !has_setup && self.description.nodes().all(is_plain)
     }

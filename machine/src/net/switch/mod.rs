@@ -6,7 +6,7 @@
 //! A message is a packet here, or up to 64 KiB that the sender's kernel passes on as one. A lost packet is no lost
 //! message of the nodes: TCP sends it again, and so keeps connections alive through short cuts.
 //!
-//! The clients of a test have a device too, whose links can only be cut. The harness itself must reach every node at any
+//! The clients of a test have a device too, with a link to each node. The harness itself must reach every node at any
 //! time, for example to end a fault inside of it. It uses a second address of the node, which the switch translates.
 //! Packets of such connections have no link, and meet no fault.
 //!
@@ -35,8 +35,6 @@ use std::{
 use tokio::time::Instant;
 use wire::{Decision, Wire};
 
-/// The name of the clients' end of a link.
-const CLIENTS: &str = "clients";
 /// How often to look whether a rule was removed, or a cut is over, while packets wait.
 const LOOK_AGAIN: Duration = Duration::from_millis(10);
 
@@ -88,9 +86,7 @@ impl Subnet {
 
 /// The links of a switched network. Dropping it ends the switch.
 pub struct Switch {
-    nodes: LinkTable,
-    /// The links from clients to nodes, and back.
-    clients: LinkTable,
+    links: LinkTable,
     /// Tells the thread to end by being closed.
     stop: Option<PipeWriter>,
     thread: Option<JoinHandle<()>>,
@@ -110,27 +106,25 @@ impl Switch {
         seed: u64,
     ) -> io::Result<Switch> {
         assert_eq!(devices.len(), nodes.len() + 1, "each node has a device, and the clients have one");
-        let both_ways = nodes.iter().flat_map(|node| client_links(node));
-        let (between, clients) = (LinkTable::between(nodes, seed), LinkTable::new(both_ways, seed));
-        let names: Vec<&str> = nodes.iter().map(String::as_str).chain([CLIENTS]).collect();
+        let links = LinkTable::between(nodes, seed).with_clients(nodes);
+        let names: Vec<&str> = nodes.iter().map(String::as_str).chain([Link::CLIENTS]).collect();
         let wire = |from: &str, to: &str| {
-            let mut links = between.iter().chain(clients.iter());
-            let (_, shared) = links.find(|(link, _)| link.from == from && link.to == to)?;
-            Some(if to == CLIENTS { Wire::to_clients(shared.clone()) } else { Wire::new(shared.clone()) })
+            let (_, shared) = links.iter().find(|(link, _)| link.from == from && link.to == to)?;
+            Some(if to == Link::CLIENTS { Wire::to_clients(shared.clone()) } else { Wire::new(shared.clone()) })
         };
         let wires = names.iter().map(|from| names.iter().map(|to| wire(from, to)).collect()).collect();
         let (stopped, stop) = io::pipe()?;
         let carrier = Carrier { subnet, wires, is_holding: false };
         let thread = thread::Builder::new().name("switch".to_owned());
         let thread = thread.spawn(move || carrier.run(&devices, &stopped, burst))?;
-        Ok(Switch { nodes: between, clients, stop: Some(stop), thread: Some(thread) })
+        Ok(Switch { links, stop: Some(stop), thread: Some(thread) })
     }
 
     /// Lets packets bypass the switch as long as their link has no fault. `create` returns a function that opens and
     /// closes the direct way of a link. The clients have the position after the last node.
     pub(crate) fn add_direct_ways(&self, nodes: &[String], create: impl Fn([usize; 2]) -> SetDirect) {
         let position = |name: &String| nodes.iter().position(|node| node == name).unwrap_or(nodes.len());
-        for (link, shared) in self.nodes.iter().chain(self.clients.iter()) {
+        for (link, shared) in self.links.iter() {
             shared.add_direct_way(create([&link.from, &link.to].map(position)));
         }
     }
@@ -138,7 +132,7 @@ impl Switch {
     /// Returns a function that tells the links of a node about its power. It does not keep them alive.
     pub(crate) fn power_of(&self, node: &str) -> impl Fn(Supply) + Send + Sync + use<> {
         let links_where = |is_meant: &dyn Fn(&Link) -> bool| {
-            let links = self.nodes.iter().chain(self.clients.iter()).filter(|(link, _)| is_meant(link));
+            let links = self.links.iter().filter(|(link, _)| is_meant(link));
             Vec::from_iter(links.map(|(_, shared)| Arc::downgrade(shared)))
         };
         let outgoing = links_where(&|link| link.from == node);
@@ -150,34 +144,29 @@ impl Switch {
     }
 }
 
-fn client_links(node: &str) -> [Link; 2] {
-    let link = |from: &str, to: &str| Link { from: from.to_owned(), to: to.to_owned() };
-    [link(CLIENTS, node), link(node, CLIENTS)]
-}
-
 impl Deref for Switch {
     type Target = LinkTable;
 
     fn deref(&self) -> &LinkTable {
-        &self.nodes
+        &self.links
     }
 }
 
 impl Links for Switch {
     fn cut_clients(&self, nodes: &[String]) {
-        nodes.iter().for_each(|node| self.clients.cut(&client_links(node)));
+        nodes.iter().for_each(|node| self.links.cut(&Link::of_clients(node)));
     }
 
     fn restore_clients(&self, nodes: &[String]) {
-        nodes.iter().for_each(|node| self.clients.restore(&client_links(node)));
+        nodes.iter().for_each(|node| self.links.restore(&Link::of_clients(node)));
     }
 
     fn client_counters(&self, nodes: &[String]) -> ClientProxyCounters {
-        let counters = self.clients.counters();
-        let from_clients = || nodes.iter().map(|node| &counters[&client_links(node)[0]]);
+        let counters = self.links.all_counters();
+        let both_ways = || nodes.iter().map(|node| Link::of_clients(node).map(|link| counters[&link]));
         ClientProxyCounters {
-            connections_cut: from_clients().map(|link| link.connections_cut).sum(),
-            bytes_dropped: from_clients().map(|link| link.bytes_dropped).sum(),
+            connections_cut: both_ways().map(|[there, back]| there.connections_cut.max(back.connections_cut)).sum(),
+            bytes_dropped: both_ways().flatten().map(|link| link.bytes_dropped).sum(),
         }
     }
 }

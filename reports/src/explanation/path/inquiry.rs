@@ -2,6 +2,7 @@
 
 use super::{
     Path, Paths,
+    exchange::Exchanges,
     facts::Facts,
     nearby::Nearby,
     steps::Steps,
@@ -18,8 +19,11 @@ use crate::{
 use harness::{
     checker::Violation,
     exit::Exit,
+    history::{Fault, Outcome},
+    nemesis::SENT_AT,
     source_lines,
     store::{RunDir, read_json, replace_json},
+    test::Commands,
     timeline::{self, Action, Marks, Parties, Party, Request},
     verdict::{Evidence, Manner},
 };
@@ -58,7 +62,8 @@ pub(super) struct Scene<'a> {
 }
 
 /// The results of the pass over a timeline.
-struct Reading {
+struct Reading<'a> {
+    exchanges: Exchanges<'a>,
     parties: Parties,
     tracker: Tracker,
     nearby: Nearby,
@@ -74,7 +79,7 @@ impl Inquiry {
         run.test.as_ref().filter(|test| test.deterministic)?;
         let violation = chosen(&run, question).ok()?.map(|(_, violation)| violation.clone());
         let stuck = stuck(&run, violation.as_ref());
-        let is_useful = stuck.is_some() || violation.is_some() && !run.is_one_machine();
+        let is_useful = stuck.is_some() || violation.is_some() && has_links(&run);
         let is_new = Paths::read(&run, violation.as_ref()).is_none();
         (is_useful && is_new).then(|| Inquiry { run, violation, strings: Vec::new(), stuck, writes: usize::MAX })
     }
@@ -141,8 +146,13 @@ impl Inquiry {
         (subjects, marks)
     }
 
-    fn read(&self, replay: &RunDir, subjects: &[Subject], until: u64) -> io::Result<Reading> {
+    fn read(&self, replay: &RunDir, subjects: &[Subject], until: u64) -> io::Result<Reading<'_>> {
+        let is_shown = |fault: &&Fault| {
+            self.violation.is_some() && (subjects.is_empty() || fault.evidence.numbers.contains_key(SENT_AT))
+        };
+        let faults = self.run.faults.iter().filter(|fault| is_shown(fault) && fault.started <= Some(until));
         let mut reading = Reading {
+            exchanges: Exchanges::new(faults),
             parties: Parties::new(self.run.lives.iter().map(|life| life.node.clone()).collect()),
             tracker: Tracker::new(subjects),
             nearby: Nearby::default(),
@@ -162,6 +172,7 @@ impl Inquiry {
                 reading.has_tls |= matches!(&event.action, Action::Send(_, bytes) if is_start_of_tls(bytes));
                 reading.full_at = (event.action == Action::Full).then_some(event.time);
                 reading.tracker.observe(&event, &reading.parties, self.epoch());
+                reading.exchanges.observe(&event, &reading.parties);
                 reading.nearby.observe(event, &reading.parties);
             }
         }
@@ -171,7 +182,8 @@ impl Inquiry {
     fn paths(&self, records: &Records, case: &Case, replay: &RunDir) -> io::Result<Paths> {
         let (subjects, _) = self.subjects(case);
         let until = self.until();
-        let Reading { mut parties, tracker, nearby, waits, has_tls, full_at } = self.read(replay, &subjects, until)?;
+        let Reading { exchanges, mut parties, tracker, nearby, waits, has_tls, full_at } =
+            self.read(replay, &subjects, until)?;
         let until = full_at.unwrap_or(until);
         let mut trails = tracker.finish(&mut parties);
         for (position, life) in self.run.lives.iter().enumerate() {
@@ -210,6 +222,7 @@ impl Inquiry {
         Ok(Paths {
             violation: self.violation.as_ref().map(|violation| violation.summary.clone()),
             paths,
+            exchanges: exchanges.finish(&scene),
             waits: waits.map(|waits| waits.sentences(&scene, replay)).unwrap_or_default(),
             notes,
             nearby: if self.strings.is_empty() { nearby.finish(&parties) } else { Vec::new() },
@@ -217,12 +230,17 @@ impl Inquiry {
     }
 }
 
+/// A single node has links if the commands run beside it.
+fn has_links(run: &Run) -> bool {
+    !run.is_one_machine() || run.operations.iter().any(|it| it.outcome == Outcome::Fail && it.node.is_none())
+}
+
 fn is_start_of_tls(bytes: &[u8]) -> bool {
     // The rest of the header is a minor version and a length. A ClientHello has the type 1.
     matches!(bytes.strip_prefix(&TLS_START), Some([1..=3, _, _, 1, ..]))
 }
 
-/// Returns the processes that hang if the failure is a hang, a deadlock or an outage, and a time at which they do.
+/// Returns the processes that hang if the failure is a hang, a deadlock, a failed command or an outage, and a time at which they do.
 fn stuck(run: &Run, violation: Option<&Violation>) -> Option<(Stuck, u64)> {
     let results = run.results.as_ref()?;
     let has_failed = violation.is_some() || Exit::of(results) == Exit::Gate;
@@ -232,6 +250,11 @@ fn stuck(run: &Run, violation: Option<&Violation>) -> Option<(Stuck, u64)> {
     // A valid run remarks on a command that had to be stopped.
     if let Some(end) = hung.find(|end| (end.facts.excuse().is_none() || !has_failed) && is_subject(end.time)) {
         return Some((Stuck::Family(end.process), end.time));
+    }
+    if let Some(time) =
+        violation.filter(|it| it.property.starts_with(Commands::PROPERTY) && has_links(run)).and_then(|it| it.time)
+    {
+        return Some((Stuck::HalfOpen, time));
     }
     decisive_outage(run, results, violation)
         .filter(|_| has_failed)

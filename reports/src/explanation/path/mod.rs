@@ -5,10 +5,12 @@
 //! - `subject`: the writes that bear on a violation, and the bytes by which they are known.
 //! - `trail`: each place at which these bytes were seen.
 //! - `steps`, `facts`: a trail as a list of steps, and in a few sentences.
+//! - `exchange`: the messages around a fault.
 //! - `waits`: what a process that hangs waits for.
 //! - `nearby`: all events just before the failure.
 //! - `text`: all this for the terminal.
 
+mod exchange;
 mod facts;
 mod inquiry;
 mod nearby;
@@ -24,6 +26,10 @@ pub use nearby::{Category, Happening};
 use crate::run::Run;
 use harness::{checker::Violation, store::read_json};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// The number of faults whose messages are shown.
+const EXCHANGES_MAX: usize = 2;
 
 /// All that is kept of a timeline. Times are in ns since the start of the run.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -31,6 +37,9 @@ pub struct Paths {
     /// The summary of the violation, if they are about one.
     violation: Option<String>,
     pub paths: Vec<Path>,
+    /// The messages around each fault, by its ID.
+    #[serde(default)]
+    pub(crate) exchanges: BTreeMap<u64, Path>,
     /// Sentences about processes that hang.
     pub waits: Vec<String>,
     /// Sentences about what the timeline cannot show.
@@ -90,6 +99,11 @@ impl Paths {
     pub(crate) fn read(run: &Run, violation: Option<&Violation>) -> Option<Paths> {
         let saved: Paths = read_json(&run.dir.paths()).ok()?;
         (saved.violation.as_ref() == violation.map(|it| &it.summary)).then_some(saved)
+    }
+
+    /// Keeps the messages of the first of these faults.
+    pub(super) fn keep_exchanges(&mut self, faults: impl Iterator<Item = u64>) {
+        self.exchanges = faults.filter_map(|id| self.exchanges.remove_entry(&id)).take(EXCHANGES_MAX).collect();
     }
 
     pub(super) fn has_repeat(&self) -> bool {

@@ -4,6 +4,7 @@ use super::{Path, Paths};
 use crate::{
     explanation::text::row,
     text::{at_exactly, plural},
+    wrap::{COLUMNS, wrap},
 };
 
 /// The number of steps at each end of a write's path.
@@ -12,24 +13,31 @@ const END_STEPS: usize = 14;
 impl Paths {
     /// Returns all steps with their bytes, for `--follow`.
     pub fn text(&self) -> String {
-        let paths = self.paths.iter().flat_map(|path| path.lines(true));
+        let paths = self.paths.iter().flat_map(|path| path.lines(path.heading(), true));
         paths.chain(notes(&self.notes)).skip(1).map(|line| format!("{}\n", line.trim_end())).collect()
     }
 
     /// Returns the lines of the first path. Its facts are a part of the explanation.
     pub(in crate::explanation) fn lines(&self) -> Vec<String> {
-        let mut lines = self.paths.first().map(|path| path.lines(false)).unwrap_or_default();
+        let mut lines = self.paths.first().map(|path| path.lines(path.heading(), false)).unwrap_or_default();
         for other in self.paths.iter().skip(1) {
             lines.extend(row("note", &format!("The report also has the path of `{}`.", other.title), 2));
         }
         lines.extend(notes(&self.notes));
+        lines.extend(
+            self.exchanges.values().flat_map(|it| it.lines(format!("the messages around {}", it.title), false)),
+        );
         lines
     }
 }
 
 impl Path {
-    fn lines(&self, is_whole: bool) -> Vec<String> {
-        let mut lines = vec![String::new(), format!("the path of `{}`", self.title)];
+    fn heading(&self) -> String {
+        format!("the path of `{}`", self.title)
+    }
+
+    fn lines(&self, heading: String, is_whole: bool) -> Vec<String> {
+        let mut lines = [vec![String::new()], wrap(&heading, COLUMNS)].concat();
         let hidden = if is_whole { 0..0 } else { END_STEPS..self.steps.len().saturating_sub(END_STEPS) };
         let mut places = std::collections::BTreeSet::new();
         let indent = " ".repeat(17);

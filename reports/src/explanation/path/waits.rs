@@ -20,6 +20,8 @@ pub(super) enum Stuck {
     Family(u32),
     /// In an outage that began at this time.
     Nodes { outage: u64 },
+    /// The threads of nodes that wait at a connection which they have opened, and which the other side has lost.
+    HalfOpen,
 }
 
 pub(super) struct Waits {
@@ -49,6 +51,7 @@ impl Waits {
             }
             Action::Close(flow) => _ = self.last_sent.remove(&flow.id),
             Action::Wait { threads, forgotten } if *time >= self.since => {
+                let mut forgotten = forgotten.clone();
                 let threads = match self.stuck {
                     Stuck::Family(root) if parties.descends_from(*process, root) => threads.clone(),
                     Stuck::Nodes { outage } if parties.of(*process) != Party::Clients => {
@@ -56,12 +59,20 @@ impl Waits {
                             |it: &&WaitingThread| it.since.abs_diff(epoch + outage) < AT_OUTAGE && it.since > epoch;
                         blocked(threads.iter().filter(is_new))
                     }
+                    Stuck::HalfOpen if parties.of(*process) != Party::Clients => {
+                        forgotten.retain(|flow| flow.id.is_from_opener());
+                        threads
+                            .iter()
+                            .filter(|it| it.flow.is_some_and(|flow| forgotten.contains(&flow)))
+                            .cloned()
+                            .collect()
+                    }
                     _ => return,
                 };
-                let flows = threads.iter().flat_map(|thread| &thread.flow).chain(forgotten);
+                let flows = threads.iter().flat_map(|thread| &thread.flow).chain(&forgotten);
                 let last_sent =
                     flows.filter_map(|flow| Some((flow.id, self.last_sent.get(&flow.id)?.clone()))).collect();
-                self.states.entry(*process).or_insert(State { threads, forgotten: forgotten.clone(), last_sent });
+                self.states.entry(*process).or_insert(State { threads, forgotten, last_sent });
             }
             _ => {}
         }
@@ -99,7 +110,7 @@ impl Waits {
         let more = sentences.len().saturating_sub(SENTENCES_MAX) as u64;
         sentences.truncate(SENTENCES_MAX);
         sentences.extend((more > 0).then(|| format!("{} left out.", plural(more, "other wait is", "other waits are"))));
-        if matches!(self.stuck, Stuck::Nodes { .. }) && !sentences.is_empty() {
+        if !matches!(self.stuck, Stuck::Family(_)) && !sentences.is_empty() {
             sentences.push("Idle threads and unused connections look the same.".to_owned());
         }
         sentences

@@ -4,7 +4,7 @@
 use super::sequel::Sequel;
 use crate::{
     disk::FileCall,
-    nemesis::{Aim, AtCall, AwaitedCall, EPISODE, FaultKind, PlannedFault, Round, Target, Wait},
+    nemesis::{Aim, AtCall, AwaitedCall, EPISODE, FaultKind, PlannedFault, Purpose, Round, Target, Wait},
     points::Passing,
     search::{
         Trial,
@@ -13,6 +13,7 @@ use crate::{
     },
 };
 use rand::RngExt;
+use simulator::message::Fate;
 use std::time::Duration;
 
 /// The time by which a counted call may come later than in the trial that has saved crash states, and the time for the commands after its fault.
@@ -46,6 +47,9 @@ pub(super) fn kind_of(kinds: &[&'static FaultKind], way: Way, turn: u64) -> Opti
         Way::Power if turn.is_multiple_of(3) => whole.or(partial),
         Way::Power => partial.or(whole),
         Way::Error => kind_for(kinds, AtCall::Error),
+        Way::Pause => kinds.iter().copied().find(|kind| Purpose::Pause.weight(kind) > 0.0),
+        Way::Hold => kinds.iter().copied().find(|kind| kind.traits.message_fate == Some(Fate::Held)),
+        Way::Break => kinds.iter().copied().find(|kind| kind.traits.message_fate == Some(Fate::Broken)),
     }
 }
 

@@ -1,12 +1,14 @@
 //! Trials that repeat a prefix from the corpus up to a crash point, and inject a kill, a power failure or an error there. A crash
-//! point is a system call that changes a disk, with its file and its stack.
+//! point is a system call that changes a disk, with its file and its stack, or else one of the `messages`.
 
 mod faults;
 mod first_start;
+mod messages;
 mod order;
 mod sequel;
 
 pub(in crate::search) use faults::{AFTERWARDS, MARGIN};
+pub(super) use messages::Messages;
 
 use super::{Ended, Source, crash_states};
 use crate::{
@@ -65,7 +67,7 @@ impl Source for CrashPoints {
         {
             ways = vec![Way::Error];
         }
-        let next = self.order.next(&space.usual.variant, &draw.state.coverage.points, &ways, &mut draw.rng);
+        let next = self.order.next(&space.usual.variant, &draw.state.coverage.points, &ways, |_| true, &mut draw.rng);
         if !self.has_first_start && first_start::is_possible(space) && next.as_ref().is_none_or(|it| !it.is_new_call) {
             self.has_first_start = true;
             return first_start::trial(draw).map(Some);
@@ -91,7 +93,7 @@ impl Source for CrashPoints {
         let rng = &mut seed::rng(test.seed, "points");
         let mut is_complete = !recording.lacks_passings;
         for passing in passings.into_iter().filter(|passing| ended.is_new(passing.time)) {
-            let key = table.add(&test.variant, &passing.point, ended.now_s);
+            let key = table.add(&test.variant, &Point::File(passing.point.clone()), ended.now_s);
             is_complete &= key.is_some();
             if let Some(((_, point), trial)) = key.zip(ended.in_corpus) {
                 let name = self.order.add(point, passing.number);
@@ -113,7 +115,7 @@ impl CrashPoints {
         self.order.begin(&next);
         let Next { name, point, way, turn, .. } = next;
         self.is_repeating = turn > 0;
-        let must_be_short = way == Way::Error && is_turn_of_short_write(point.call, turn);
+        let must_be_short = way == Way::Error && is_turn_of_short_write(point.file()?.call, turn);
         let hit =
             corpus.points.take(&name, |passing: &Passing| passing.can_be_short || !must_be_short, &mut draw.rng)?;
         let prefix = corpus.prefix(&hit)?;

@@ -48,19 +48,27 @@ struct Rank {
 impl Order {
     /// Adds a point, and returns its name.
     pub fn add(&mut self, point: Point, calls: u64) -> String {
-        let name = format!("{point} {}", point.context);
+        let name = format!("{point} {}", point.context());
         let target = self.0.entry(name.clone()).or_insert(Target { point, begun: BTreeMap::new(), calls });
         target.calls = calls.max(target.calls);
         name
     }
 
-    /// Returns the next fault in one of these ways.
-    pub fn next(&self, variant: &Option<String>, table: &Points, ways: &[Way], rng: &mut Rng) -> Option<Next> {
+    /// Returns the next fault in one of these ways, at a point that fits.
+    pub fn next(
+        &self,
+        variant: &Option<String>,
+        table: &Points,
+        ways: &[Way],
+        fits: impl Fn(&Point) -> bool,
+        rng: &mut Rng,
+    ) -> Option<Next> {
         let mut of_calls = BTreeMap::<_, u64>::new();
         let mut calls_with_error = BTreeSet::new();
         let mut commits = BTreeMap::<_, u64>::new();
         for Target { point, begun, calls } in self.0.values() {
-            *of_calls.entry((point.call, &point.file)).or_default() += begun.values().sum::<u64>();
+            *of_calls.entry(point.to_string()).or_default() += begun.values().sum::<u64>();
+            let Some(point) = point.file() else { continue };
             calls_with_error.extend(begun.contains_key(&Way::Error).then_some(point.call));
             let most = commits.entry(&point.file).or_insert(1);
             if [FileCall::Sync, FileCall::Rename].contains(&point.call) {
@@ -69,31 +77,35 @@ impl Order {
         }
         let has_only_errors = ways == [Way::Error];
         let mut candidates = Vec::new();
-        for (name, Target { point, begun, calls }) in &self.0 {
+        for (name, Target { point, begun, calls }) in self.0.iter().filter(|(_, target)| fits(&target.point)) {
             // A program that goes on after an error usually does so in its most frequent calls, and the file with the most
             // syncs or replacements has its commits. A crash at a write is much like one at the sync after it.
-            let head_start = match point.call {
+            let head_start = point.file().map_or(0, |point| match point.call {
                 _ if has_only_errors => i64::from((calls.max(&1) * commits[&point.file]).isqrt().ilog2()),
                 FileCall::Rename => 1,
                 FileCall::Write => -1,
                 _ => 0,
-            };
+            });
             let row = table.row(&(variant.clone(), point.clone()));
-            for (way_position, way) in Way::in_order(point.call).into_iter().enumerate() {
+            let of_call = of_calls[&point.to_string()];
+            // The points of one call begin with different ways, because a search may not get to a second round.
+            let mut in_order = Way::in_order(point).to_vec();
+            in_order.rotate_left(of_call as usize % Way::in_order(point).len());
+            for (way_position, way) in in_order.into_iter().enumerate().filter(|(_, way)| ways.contains(way)) {
                 let rank = Rank {
                     tries_in_way: row.map(|row| row.tries(way)).max(begun.get(&way).copied()).unwrap_or(0),
                     trials: begun.values().sum(),
-                    is_known_error: has_only_errors && calls_with_error.contains(&point.call),
-                    trials_of_call: of_calls[&(point.call, &point.file)] as i64 - head_start,
-                    // The points of one call begin with different ways, because a search may not get to a second round.
-                    way_position: (way_position + 3 - of_calls[&(point.call, &point.file)] as usize % 3) % 3,
+                    is_known_error: has_only_errors
+                        && point.file().is_some_and(|it| calls_with_error.contains(&it.call)),
+                    trials_of_call: of_call as i64 - head_start,
+                    way_position,
                     random: rng.random(),
                 };
-                candidates.extend(ways.contains(&way).then_some((rank, name, point, way)));
+                candidates.push((rank, name, point, way));
             }
         }
         let (rank, name, point, way) = candidates.into_iter().min()?;
-        let is_new_call = of_calls[&(point.call, &point.file)] == 0;
+        let is_new_call = of_calls[&point.to_string()] == 0;
         Some(Next { name: name.clone(), point: point.clone(), way, turn: rank.tries_in_way, is_new_call })
     }
 
@@ -107,20 +119,21 @@ impl Order {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::seed;
+    use crate::{points::FilePoint, seed};
 
     #[test]
     fn each_point_has_a_try_before_any_has_two_and_then_each_way() {
         let mut order = Order::default();
         let rng = &mut seed::rng(1, "order");
         for (context, call) in (0..12).zip(FileCall::ALL.into_iter().cycle()) {
-            order.add(Point { call, file: "log".to_owned(), context }, 1 << context);
+            order.add(Point::File(FilePoint { call, file: "log".to_owned(), context }), 1 << context);
         }
         let tries = Vec::from_iter((0..36).map(|_| {
-            let next =
-                order.next(&None, &Points::default(), &[Way::Kill, Way::Power, Way::Error], rng).expect("a fault");
+            let next = order
+                .next(&None, &Points::default(), &[Way::Kill, Way::Power, Way::Error], |_| true, rng)
+                .expect("a fault");
             order.begin(&next);
-            (next.point.context, next.way)
+            (next.point.context(), next.way)
         }));
         assert_eq!(BTreeSet::from_iter(tries[..12].iter().map(|(context, _)| context)).len(), 12);
         assert_eq!(BTreeSet::from_iter(&tries).len(), 36);

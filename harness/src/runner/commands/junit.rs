@@ -1,0 +1,174 @@
+//! Reads the JUnit files in which a command reports its tests.
+
+use crate::{mask::plain, store::read_text};
+use quick_xml::{
+    Reader, XmlVersion,
+    escape::unescape,
+    events::{BytesStart, Event},
+};
+use std::{error::Error, fs, path::Path};
+
+/// For all files of one start of a command.
+const BYTES_MAX: u64 = 32 << 20;
+
+type Outcome<T> = Result<T, Box<dyn Error>>;
+
+#[derive(Debug, Default, PartialEq)]
+pub(super) struct TestCase {
+    pub name: String,
+    pub is_skipped: bool,
+    pub failures: Vec<Failure>,
+}
+
+#[derive(Debug, Default, PartialEq)]
+pub(super) struct Failure {
+    /// The class of the exception, if the file has it.
+    pub kind: String,
+    pub message: String,
+    pub text: String,
+}
+
+/// Reads a file, or the XML files in a folder, and removes them. There are no tests if the path does not exist.
+pub(super) fn take(path: &Path) -> Outcome<Vec<TestCase>> {
+    let Ok(status) = fs::metadata(path) else { return Ok(Vec::new()) };
+    let mut files = vec![path.to_owned()];
+    if status.is_dir() {
+        files = fs::read_dir(path)?.map(|entry| Ok(entry?.path())).collect::<Outcome<_>>()?;
+        files.retain(|file| file.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("xml")));
+        files.sort();
+    }
+    let (mut tests, mut bytes) = (Vec::new(), 0);
+    for file in files {
+        let status = fs::metadata(&file)?;
+        bytes += status.len();
+        if !status.is_file() || bytes > BYTES_MAX {
+            return Err(format!("it is no regular file of at most {} MiB", BYTES_MAX >> 20).into());
+        }
+        tests.extend(parse(&read_text(&file)?)?);
+    }
+    let _only_takes_space = if status.is_dir() { fs::remove_dir_all(path) } else { fs::remove_file(path) };
+    Ok(tests)
+}
+
+fn parse(text: &str) -> Outcome<Vec<TestCase>> {
+    let mut reader = Reader::from_str(text);
+    reader.config_mut().expand_empty_elements = true;
+    let (mut tests, mut open) = (Vec::new(), None);
+    let (mut depth, mut has_suite) = (0_usize, false);
+    loop {
+        match reader.read_event()? {
+            Event::Start(element) if is_failure(&element) => {
+                let failure = read_failure(&element, &mut reader)?;
+                match &mut open {
+                    Some(TestCase { failures, .. }) => failures.push(failure),
+                    None => tests.push(TestCase {
+                        name: "the suite".to_owned(),
+                        is_skipped: false,
+                        failures: vec![failure],
+                    }),
+                }
+            }
+            Event::Start(element) => {
+                depth += 1;
+                match element.local_name().as_ref() {
+                    b"testsuite" | b"testsuites" => has_suite = true,
+                    b"testcase" => {
+                        tests.extend(open.replace(TestCase { name: name(&element)?, ..TestCase::default() }))
+                    }
+                    b"skipped" => open.iter_mut().for_each(|test| test.is_skipped = true),
+                    _ => {}
+                }
+            }
+            Event::End(element) => {
+                depth = depth.checked_sub(1).ok_or("it has a failure within a failure")?;
+                tests.extend(open.take_if(|_| element.local_name().as_ref() == b"testcase"));
+            }
+            Event::Eof if depth > 0 => return Err("it ends within an element".into()),
+            Event::Eof if !has_suite => return Err("it has no element `testsuite`".into()),
+            Event::Eof => return Ok(tests),
+            _ => {}
+        }
+    }
+}
+
+/// A wrong answer counts even if the test has passed when it was repeated.
+fn is_failure(element: &BytesStart<'_>) -> bool {
+    matches!(
+        element.local_name().as_ref(),
+        b"failure" | b"error" | b"flakyFailure" | b"flakyError" | b"rerunFailure" | b"rerunError"
+    )
+}
+
+fn attribute(element: &BytesStart<'_>, name: &str) -> Outcome<String> {
+    let Some(found) = element.try_get_attribute(name)? else { return Ok(String::new()) };
+    Ok(found.normalized_value(XmlVersion::default())?.into_owned())
+}
+
+fn name(test: &BytesStart<'_>) -> Outcome<String> {
+    let (class, name) = (attribute(test, "classname")?, attribute(test, "name")?);
+    Ok(plain(&if class.is_empty() || class == name { name } else { format!("{class}.{name}") }))
+}
+
+fn read_failure(element: &BytesStart<'_>, reader: &mut Reader<&[u8]>) -> Outcome<Failure> {
+    let mut text = String::new();
+    loop {
+        match reader.read_event()? {
+            Event::Text(part) => text += &part.xml10_content()?,
+            Event::CData(part) => text += &part.xml10_content()?,
+            Event::GeneralRef(name) => text += &unescape(&format!("&{};", name.decode()?))?,
+            Event::End(end) if end.name() == element.name() => break,
+            Event::Eof => return Err("it ends within an element".into()),
+            _ => {}
+        }
+    }
+    Ok(Failure { kind: attribute(element, "type")?, message: attribute(element, "message")?, text })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proptest::{prelude::*, test_runner::RngSeed};
+    use quick_xml::escape::escape;
+
+    fn file(name: &str, message: &str, text: &str) -> String {
+        let [name, message, text] = [name, message, text].map(escape);
+        format!(
+            "<?xml version='1.0'?>\r\n<testsuites><testsuite><testcase name='a'><skipped/></testcase>\
+             <testcase name='{name}' classname='c'><error message='{message}'>{text}<![CDATA[<]]></error>\
+             <system-out>x</system-out></testcase></testsuite></testsuites>"
+        )
+    }
+
+    #[test]
+    fn a_folder_with_a_file_in_utf_16_is_read_and_removed() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let text = format!("\u{feff}{}", file("é", "m", "t"));
+        let bytes = Vec::from_iter(text.encode_utf16().flat_map(u16::to_le_bytes));
+        fs::write(folder.path().join("a.XML"), bytes).expect("written");
+        fs::write(folder.path().join("a.txt"), "no XML").expect("written");
+        assert_eq!(take(folder.path()).expect("tests")[1].name, "c.é");
+        assert!(!folder.path().exists());
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
+        #[test]
+        fn any_text_is_read_as_it_was_written_and_a_cut_file_is_refused(
+            name in "[aé<&']{1,5}",
+            message in "[aé<&'\" ]{0,8}",
+            text in "[aé<>&\n ]{0,8}",
+            cut: prop::sample::Index,
+        ) {
+            let file = file(&name, &message, &text);
+            let failures = vec![Failure { kind: String::new(), message, text: text + "<" }];
+            let skipped = TestCase { name: "a".to_owned(), is_skipped: true, failures: Vec::new() };
+            prop_assert_eq!(parse(&file).ok(), Some(vec![skipped, TestCase { name: format!("c.{name}"), is_skipped: false, failures }]));
+            prop_assert!(parse(&file[..file.floor_char_boundary(cut.index(file.len()))]).is_err());
+        }
+
+        #[test]
+        fn no_order_of_tags_causes_a_panic(text in "(</?(testsuite|testcase|error)>|&|x){0,9}") {
+            prop_assert!(parse(&text).is_err() || text.contains("</testsuite>"));
+        }
+    }
+}

@@ -1,0 +1,139 @@
+//! Judges the tests that a command reports, and the errors that are expected under faults.
+
+use super::{
+    ending::Finished,
+    errors,
+    junit::{self, TestCase},
+    process::Started,
+};
+use crate::{
+    history::Outcome,
+    lock,
+    outcome::Completion,
+    test::{CommandKind, Commands},
+    verdict::{EndFacts, FailedTest, Gap, GapKind, Manner, Rule, Weight},
+    words::plural,
+};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
+
+/// The number of tests that a remark names, and of lines that are kept of the text of a failure.
+const NAMES_MAX: usize = 3;
+const LINES_MAX: usize = 40;
+
+/// The results of all starts of all commands.
+#[derive(Default)]
+pub(super) struct Suites {
+    /// Whether each test has passed at least once.
+    tests: BTreeMap<String, bool>,
+    /// The same for each command that counts as a success.
+    commands: BTreeMap<String, bool>,
+    unreadable: BTreeSet<String>,
+}
+
+impl Suites {
+    pub fn gaps(&self) -> Vec<Gap> {
+        let undecided = || GapKind::Undecided { checker: Commands::NAME.to_owned() };
+        let mut gaps = Vec::from_iter(self.unreadable.iter().map(|it| Gap::new(undecided(), Weight::Unknown, it)));
+        let is_decisive = !self.commands.iter().any(|(name, has_passed)| *has_passed && runs_under_faults(name));
+        for name in never_passed(&self.commands) {
+            let sentence = format!("{name} had only expected errors or skipped tests");
+            gaps.push(Gap::remark(GapKind::Operations, sentence, is_decisive));
+        }
+        let tests = never_passed(&self.tests);
+        if !tests.is_empty() {
+            let (all, names) = (plural(self.tests.len() as u64, "test", "tests"), &tests[..tests.len().min(NAMES_MAX)]);
+            let more = if tests.len() > names.len() { " and others" } else { "" };
+            let sentence = format!("{} of {all} never passed: {}{more}", tests.len(), names.join(", "));
+            gaps.push(Gap::remark(GapKind::Operations, sentence, false));
+        }
+        gaps
+    }
+}
+
+fn never_passed(all: &BTreeMap<String, bool>) -> Vec<&str> {
+    all.iter().filter(|(_, has_passed)| !**has_passed).map(|(name, _)| name.as_str()).collect()
+}
+
+fn runs_under_faults(name: &str) -> bool {
+    CommandKind::is(name, CommandKind::DRIVERS) || CommandKind::is(name, &[CommandKind::Anytime])
+}
+
+impl TestCase {
+    fn has_passed(&self) -> bool {
+        self.failures.is_empty() && !self.is_skipped
+    }
+}
+
+impl Started<'_> {
+    /// Revises the result of a command by its tests and its errors. One that another rule excuses stays as it is.
+    pub(super) fn judge_tests(&self, finished: &mut Finished, output: &str, last_words: &[String]) {
+        let tests = junit::take(&self.junit);
+        if finished.completion.outcome == Outcome::Info {
+            return;
+        }
+        let suites = &mut lock(&self.runner.state).suites;
+        let tests = tests.unwrap_or_else(|error| {
+            suites.unreadable.insert(format!("the JUnit file of {} cannot be read: {error}", self.name));
+            Vec::new()
+        });
+        for test in &tests {
+            *suites.tests.entry(test.name.clone()).or_default() |= test.has_passed();
+        }
+        let has_failed = finished.completion.outcome == Outcome::Fail;
+        let failed_tests = Vec::from_iter(tests.iter().filter_map(|test| self.unexpected_failure(test)));
+        if !failed_tests.is_empty() {
+            return finished.fail_for(failed_tests);
+        }
+        // A suite that has failed tests gives their errors in its file, and only counts them in its last line.
+        let is_explained = tests.iter().any(|test| !test.failures.is_empty());
+        if has_failed && (is_explained || errors::in_output(output, last_words).iter().all(|it| self.expects(it))) {
+            finished.excuse();
+        }
+        if finished.completion.outcome == Outcome::Ok {
+            let has_passed = if tests.is_empty() { !has_failed } else { tests.iter().any(TestCase::has_passed) };
+            *suites.commands.entry(self.name.clone()).or_default() |= has_passed;
+        }
+    }
+
+    fn unexpected_failure(&self, test: &TestCase) -> Option<FailedTest> {
+        test.failures.iter().find_map(|failure| {
+            let error = errors::of_test(failure).into_iter().find(|error| !self.expects(error))?;
+            let lines = failure.text.lines().filter(|line| !line.trim().is_empty()).take(LINES_MAX);
+            Some(FailedTest { name: test.name.clone(), error, lines: lines.map(crate::mask::plain).collect() })
+        })
+    }
+
+    /// An error is expected from the start of a fault until the system has had its time to recover.
+    fn expects(&self, error: &str) -> bool {
+        let cluster = self.runner.cluster;
+        let recovery = Duration::from_millis(cluster.test().recovery_ms);
+        runs_under_faults(&self.name)
+            && cluster.activity.calm_before(self.begun).is_some_and(|calm| calm <= recovery)
+            && cluster.system().expected_errors().iter().any(|pattern| pattern.occurs_in(error))
+    }
+}
+
+impl Finished {
+    fn fail_for(&mut self, tests: Vec<FailedTest>) {
+        if self.completion.outcome == Outcome::Ok {
+            let words = format!("{} failed", plural(tests.len() as u64, "test", "tests"));
+            self.completion.outcome = Outcome::Fail;
+            self.completion.error = Some(words.clone());
+            self.failure = Some((words, EndFacts::new(Manner::Exit, [])));
+        }
+        self.completion.value = tests.iter().map(|test| format!("{}: {}", test.name, test.error)).collect();
+        self.failure.iter_mut().for_each(|(_, facts)| facts.failed_tests.clone_from(&tests));
+    }
+
+    fn excuse(&mut self) {
+        let Some((_, facts)) = &mut self.failure else { return };
+        facts.conditions.insert(Rule::Expected);
+        if facts.excuse().is_some() {
+            self.completion =
+                Completion { outcome: Outcome::Ok, value: serde_json::Value::Null, error: None, found: None };
+        }
+    }
+}

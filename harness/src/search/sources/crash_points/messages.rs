@@ -1,0 +1,158 @@
+//! Trials at the crash points that are messages. A trial repeats a prefix up to one of them, as for a file. Most messages come
+//! again and again, and the start of a system costs more than a fault, so the trial goes on with further points. All its faults
+//! are of one kind, which a finding can then name without shrinking.
+
+use super::{
+    TOO_MANY, Try,
+    faults::kind_of,
+    order::{Next, Order},
+};
+use crate::{
+    history::{Effect, Link},
+    nemesis::{Aim, EPISODE, STACK, Wait},
+    points::{MessageKind, Point},
+    search::{
+        Space, State, Trial,
+        corpus::{Corpus, Hit},
+        draw::{Chance, Draw, Place, Timeline, between},
+        sources::{Ended, Source},
+        state::Way,
+    },
+    seed,
+    test::CommandKind,
+};
+use serde::{Deserialize, Serialize};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
+
+/// The trials take turns among these ways.
+const WAYS: [Way; 4] = [Way::Break, Way::Kill, Way::Hold, Way::Pause];
+const FAULTS_MAX: usize = 12;
+/// A fault needs less than this time from its cue until it waits for its message.
+const LEAD: Duration = Duration::from_micros(200);
+
+#[derive(Default, Serialize, Deserialize)]
+pub(in crate::search) struct Messages {
+    order: Order,
+    running: BTreeMap<u64, Vec<Try>>,
+    turn: usize,
+    /// The ways in which the last trial has begun at a point that had a try before.
+    repeating: BTreeSet<Way>,
+}
+
+impl Source for Messages {
+    fn propose(&mut self, draw: &mut Draw<'_>, corpus: &mut Corpus) -> Result<Option<Trial>, String> {
+        Ok((0..WAYS.len()).find_map(|_| {
+            let way = WAYS[self.turn % WAYS.len()];
+            self.turn += 1;
+            self.repeating.insert(way);
+            self.trial(way, draw, corpus)
+        }))
+    }
+
+    fn observe(&mut self, ended: &Ended<'_>, state: &mut State, corpus: &mut Corpus) {
+        let Ended { space, recording, trial: Trial { test, .. }, .. } = ended;
+        let table = &mut state.coverage.messages;
+        for tried in ended.own_number().and_then(|number| self.running.remove(&number)).unwrap_or_default() {
+            if let Some(fault) = ended.fault(tried.random).filter(|fault| fault.evidence.effect == Effect::Installed)
+                && let Point::Message(mut point) = tried.point
+            {
+                // A fault cannot wait for a stack, so it may have hit another point of its kind.
+                point.stack = fault.evidence.numbers.get(STACK).map_or(0, |stack| *stack as u32);
+                table.count(&(test.variant.clone(), Point::Message(point)), tried.way);
+            }
+        }
+        let rng = &mut seed::rng(test.seed, "messages");
+        let mut is_complete = true;
+        let has_way =
+            |kind| WAYS.iter().any(|way| kind_of(&space.kinds, *way, 0).is_some() && allows(space, kind, *way));
+        for sending in recording.sendings.iter().filter(|it| ended.is_new(it.time) && has_way(&it.point.kind)) {
+            let key = table.add(&test.variant, &Point::Message(sending.point.clone()), ended.now_s);
+            is_complete &= key.is_some();
+            if let Some(((_, point), trial)) = key.zip(ended.in_corpus) {
+                let hit = Hit { trial, time_ns: sending.time, situation: None, detail: sending.clone() };
+                corpus.messages.add(self.order.add(point, sending.number), hit, rng);
+            }
+        }
+        if !is_complete {
+            state.note_gap(TOO_MANY);
+        }
+    }
+
+    fn has_untried(&self) -> bool {
+        self.repeating.len() < WAYS.len()
+    }
+}
+
+impl Messages {
+    fn trial(&mut self, way: Way, draw: &mut Draw<'_>, corpus: &mut Corpus) -> Option<Trial> {
+        let kind = kind_of(&draw.kinds, way, 0)?;
+        let mut next = self.begin_next(way, draw)?;
+        if next.turn == 0 {
+            self.repeating.remove(&way);
+        }
+        let hit = corpus.messages.take(&next.name, |_| true, &mut draw.rng)?;
+        let mut timeline = draw.timeline(corpus.prefix(&hit)?);
+        let commands = timeline.trial.test.commands.as_ref();
+        let runs_once = commands.is_some_and(|all| !all.of(&[CommandKind::Singleton]).is_empty());
+        let longest = draw.longest_fault(&timeline.trial.test);
+        let begin = Duration::from_nanos(hit.time_ns).saturating_sub(LEAD);
+        let (mut now, mut end) = (begin, begin);
+        let mut tries = Vec::new();
+        loop {
+            let mut fault = timeline.fault(kind, Place::Chosen(Aim::Named))?;
+            fault.parameters.remove(EPISODE.name);
+            fault.await_message(next.point.message()?);
+            fault.when = vec![Wait::Time(now)];
+            tries.push(Try { point: next.point, way, random: fault.random, is_repair_excluded: false });
+            let length = length(&mut timeline, way, longest);
+            end = end.max(now + length);
+            // The other connections and nodes go on during a long fault.
+            now += Duration::from_millis((length / 4).as_millis() as u64) + timeline.time(0.1, 0.4);
+            timeline.add(fault, Duration::ZERO, length);
+            if runs_once || tries.len() == FAULTS_MAX || now >= begin + draw.last_start() {
+                break;
+            }
+            next = self.begin_next(way, draw)?;
+        }
+        self.running.insert(draw.number, tries);
+        end += timeline.start + timeline.fail_over;
+        // A healthy majority hides the damage of a node. But a restart would repair a worker that is stuck.
+        if !draw.space.is_application() && draw.space.allows_episodes() && draw.rng.half() {
+            end = timeline.last_faults(Duration::from_millis(end.as_millis() as u64));
+        }
+        Some(timeline.finish(end))
+    }
+
+    fn begin_next(&mut self, way: Way, draw: &mut Draw<'_>) -> Option<Next> {
+        let Draw { space, state, .. } = *draw;
+        let fits = |point: &Point| point.message().is_some_and(|kind| allows(space, kind, way));
+        let next = self.order.next(&space.usual.variant, &state.coverage.messages, &[way], fits, &mut draw.rng)?;
+        self.order.begin(&next);
+        Some(next)
+    }
+}
+
+/// A hold or a pause has to outlast a timeout or a lease, whose length is not known.
+fn length(timeline: &mut Timeline, way: Way, longest: Duration) -> Duration {
+    match way {
+        Way::Hold | Way::Pause => between(&mut timeline.rng, timeline.fail_over, longest.max(timeline.fail_over)),
+        _ => timeline.instant(),
+    }
+}
+
+/// No fault kills or pauses a client, and the code of a dependency or of Whitewater's own clients is not searched.
+fn allows(space: &Space, MessageKind { from, to, .. }: &MessageKind, way: Way) -> bool {
+    let usual = &space.usual;
+    let is_tested = |end: &String| match end.as_str() {
+        Link::CLIENTS => usual.role.is_none() && space.profile.conventions.has_client_programs,
+        role => usual.aims_at(Some(role)) && !space.system.is_dependency(Some(role)),
+    };
+    space.can_aim_at_roles()
+        && match way {
+            Way::Hold | Way::Break => is_tested(from) || to.as_ref().is_some_and(is_tested),
+            _ => is_tested(from) && from != Link::CLIENTS,
+        }
+}
