@@ -20,6 +20,7 @@ NEEDS = {
     "crash": "--time-limit 20s",
     "file-crash": "--system raft-black-box --time-limit 20s --skip-faults before-rename",
     "file-damage": "--system raft-black-box",
+    "message": "--network sandbox",
     "upgrade": "--upgrade-to whitewater=./upgraded",
 }
 # These names only select other nemeses.

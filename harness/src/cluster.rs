@@ -39,6 +39,7 @@ use crate::{
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs, io,
+    net::IpAddr,
     ops::Deref,
     process::Command,
     sync::{Arc, Mutex},
@@ -236,6 +237,11 @@ impl Cluster {
     /// Starts and prepares the nodes, the dependencies first. Returns how long they took to answer.
     async fn start_nodes(&self, tell: &(dyn Fn(&str) + Sync)) -> Result<Duration, WorldError> {
         let (dependencies, others): (Vec<_>, Vec<_>) = self.nodes().iter().partition(|node| self.is_dependency(node));
+        for node in dependencies.iter().filter(|_| self.test.deterministic) {
+            if let IpAddr::V4(host) = self.client_address(node).ip() {
+                simulator::guest::spare(host).map_err(WorldError::Unprepared)?;
+            }
+        }
         let (mut start_time, limit) = (Duration::ZERO, self.start_limit());
         let answered = async {
             for nodes in [dependencies, others] {

@@ -13,7 +13,7 @@ use crate::{
     shrink::cut::{beginning_before, retained},
     store::{RunDir, replace_json},
     test::{KeepData, Test},
-    verdict::{Evidence, Gap, GapKind, Harm, Trouble, TroubleKind, Weight},
+    verdict::{Evidence, Gap, GapKind, Harm, Trouble, TroubleKind, Weight, has_outcome},
 };
 use std::{
     fs,
@@ -118,8 +118,8 @@ fn add(control: Result<Evidence, Failure>, uninstalled: Option<MissingModule>, s
 
 fn judge_hang(command: &str, control: &Ended, evidence: &mut Evidence, results: &mut Results) {
     let complete = control.as_ref().ok().filter(|(it, _)| !it.obstacles.interrupted && it.obstacles.trouble.is_none());
-    match complete.and_then(|(it, _)| it.stats.operations.get(command)) {
-        Some(ends) if ends.contains_key(Outcome::Info.name()) => {}
+    match complete.filter(|(it, _)| it.stats.operations.contains_key(command)) {
+        Some((control, _)) if has_outcome(control, command, Outcome::Info) => {}
         Some(_) => evidence.accuse_of_hang(command, results),
         None => {
             let sentence =

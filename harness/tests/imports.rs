@@ -32,7 +32,7 @@ const HARNESS: &[(&str, &str)] = &[
     ("world", "clock disk history net store test"),
     ("system", "assertions checker client disk history net outcome store test"),
     ("symptom", "checker exit"),
-    ("verdict", "checker exit store symptom system test"),
+    ("verdict", "checker exit history store symptom system test"),
     ("cluster", "assertions client clock disk history monitor net points store system test verdict world"),
     ("workload", "checker client generator history outcome test"),
     ("nemesis", "clock cluster disk history net points system test world"),
@@ -475,7 +475,7 @@ const NAMES_ALLOWED: &[(&str, &str)] = &[
     // The clients, as an end of links, as a column or in a count.
     ("harness/src/runner/summary.rs", "clients"),
     ("reports/src/run.rs", "clients"),
-    ("machine/src/net/switch/mod.rs", "clients"),
+    ("checker/src/history/fault.rs", "clients message"),
     ("reports/src/html/messages.rs", "clients"),
     ("bench/src/experiment", "clients"),
     // The action that has failed, in a message.
@@ -499,6 +499,17 @@ const NAMES_ALLOWED: &[(&str, &str)] = &[
     ("src/cli.rs", "partition"),
     // The label of each line about a node that was started again.
     ("reports/src/explanation/crash/text.rs", "restart"),
+    // A field of a message or of a file.
+    ("checker/src/raft_messages/decode/etcd/frames.rs", "message"),
+    ("checker/src/assertions/line.rs", "message"),
+    ("harness/src/runner/commands/junit.rs", "message"),
+    ("harness/src/client/program/operation.rs", "message"),
+    ("harness/src/system/nats/client.rs", "message"),
+    // The fate of a write or of an element.
+    ("checker/src/objects/wrong_answer.rs", "lost"),
+    ("checker/src/invariants", "late lost"),
+    ("reports/src/html", "lost"),
+    ("reports/src/explanation/crash/step.rs", "lost"),
     // A setting, and a field of a request for a vote.
     ("plan/src/planner.rs", "rate"),
     ("checker/src/raft_messages/decode/json/mod.rs", "transfer"),

@@ -82,10 +82,12 @@ impl Planner {
         let settings = TestOptions { seed: Some(seed), variant: variant.clone(), ..changes.clone() };
         let mut settings = settings.or(&self.settings[&variant]);
         if settings.workload.as_deref() == Some(Commands::NAME) {
-            // A rate that a search has drawn suits requests, and not programs.
+            // A rate that a search has drawn suits requests, and not programs. It chooses a lower one for an application.
             let is_chosen =
                 self.chosen.iter().any(|name| name == "rate") || self.defaults.has(variant.as_deref(), "rate");
-            settings.rate = if is_chosen { self.settings[&variant].rate } else { Some(commands::RATE) };
+            let lower =
+                settings.rate.filter(|rate| (1.0..commands::RATE).contains(rate) && self.system.is_application());
+            settings.rate = if is_chosen { self.settings[&variant].rate } else { lower.or(Some(commands::RATE)) };
         }
         let mut test = validated(settings, &*self.system, self.system_file.clone())?;
         test.reproduce = self.command(&test, &reproduce::nemeses(&test));

@@ -61,6 +61,7 @@ pub(crate) enum Request {
     Deadlock { pid: u32 },
     LastCrash { pid: u32, kind: CrashKind },
     ShowAs { watch: RawFd, inode: u64, numbers: FileNumbers, changed_ns: i64 },
+    Spare { host: Ipv4Addr },
     BeginSample,
     EndSample,
     Catch { trap: RawFd },
@@ -157,6 +158,12 @@ pub fn set_clocks(host: Ipv4Addr, wall: Relation, monotonic_rate: i64) -> io::Re
 #[doc(hidden)]
 pub fn set_boot_id(host: Ipv4Addr, text: &str) -> io::Result<()> {
     Request::SetBootId { host, text: text.to_owned() }.send().map(drop)
+}
+
+/// Declares that the programs of a host are no part of the system, so that they get no breakpoints.
+#[doc(hidden)]
+pub fn spare(host: Ipv4Addr) -> io::Result<()> {
+    Request::Spare { host }.send().map(drop)
 }
 
 /// Returns by how many ns a clock of a host is ahead of a right one.

@@ -4,6 +4,7 @@ mod acceptance;
 mod aftermath;
 mod aiming;
 mod answers;
+mod applications;
 #[cfg(target_arch = "x86_64")]
 mod assertions;
 mod bad_input;

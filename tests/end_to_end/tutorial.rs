@@ -21,8 +21,8 @@ const EXPECTED: [(&[i32], &[&str]); 7] = [
 ];
 
 /// Returns the language and the text of each block of code.
-fn blocks() -> Vec<(&'static str, &'static str)> {
-    PAGE.split("```").skip(1).step_by(2).filter_map(|block| block.split_once('\n')).collect()
+pub fn blocks(page: &str) -> Vec<(&str, &str)> {
+    page.split("```").skip(1).step_by(2).filter_map(|block| block.split_once('\n')).collect()
 }
 
 fn repair(file: &Path, function: &str) {
@@ -38,7 +38,7 @@ fn the_counter_fails_is_repaired_and_passes() {
     let folder = crate::folder();
     let mut here = folder.path().to_owned();
     let mut expected = EXPECTED.into_iter();
-    let blocks = blocks();
+    let blocks = blocks(PAGE);
     for (place, &(language, text)) in blocks.iter().enumerate() {
         if language == "python" {
             repair(&here.join(REPAIRED), text);
@@ -73,7 +73,7 @@ fn the_counter_fails_is_repaired_and_passes() {
 #[test]
 fn the_page_names_the_repaired_file_and_its_workflow_runs_the_gate() {
     assert!(PAGE.contains(&format!("`{REPAIRED}`")));
-    let (_, step) = blocks().into_iter().find(|(language, _)| *language == "yaml").expect("a step of a workflow");
+    let (_, step) = blocks(PAGE).into_iter().find(|(language, _)| *language == "yaml").expect("a step of a workflow");
     let (_, arguments) = step.split_once("arguments: ").expect("the step has arguments");
     assert!(PAGE.contains(&format!("```sh\nwhitewater {arguments}```")));
 }

@@ -6,6 +6,7 @@ use crate::{
     simulation::{self, Record},
     store::RunDir,
     test::Test,
+    verdict::has_outcome,
 };
 use tokio::sync::watch;
 
@@ -27,7 +28,7 @@ async fn compare(test: &Test) -> Result<(), String> {
         let (_never, interrupt) = watch::channel(false);
         let (results, run) =
             simulation::run(test.clone(), &[], &[], interrupt).await.map_err(|failure| failure.text)?;
-        let has_success = results.stats.operations.values().any(|ends| ends.contains_key(Outcome::Ok.name()));
+        let has_success = results.stats.operations.keys().any(|name| has_outcome(&results, name, Outcome::Ok));
         if Exit::of(&results) == Exit::Trouble || !has_success {
             return Err(format!("it does not work in a simulation: {}", results.reason));
         }

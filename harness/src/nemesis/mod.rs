@@ -23,10 +23,13 @@ pub use family::{Family, aiming_at_processes, are_all, equipment, usual_families
 pub(crate) use family::{gaps, warnings};
 pub(crate) use faults::UNEXPLAINED;
 pub use faults::{ANSWERING_AFTER, FAMILIES, UPGRADE};
+#[doc(hidden)]
+pub use injection::message::sent_at;
 pub use injection::run::{Sink, run, run_requested};
 pub(crate) use injection::turn::counted_events;
 pub(crate) use injection::{
     episode::EPISODE,
+    message::stack_of_message,
     paced::{PacedRun, run_paced},
     run::run_cued,
 };
@@ -34,12 +37,9 @@ pub use kind::{Aim, Aims, FaultKind};
 pub(crate) use need::are_named;
 pub use need::{Need, for_schedule, is_suitable, refusal, refusal_of_schedule, suitable};
 pub use parameter::{Domain, Parameter, Parameters, Value};
-#[doc(hidden)]
-pub use plan::message::SENT_AT;
 pub(crate) use plan::{
     call::{AwaitedCall, has_stopped_drivers, is_turn_of_short_write},
     cue::Cue,
-    message::STACK,
     role::ACTION,
     schedule::earliest,
 };

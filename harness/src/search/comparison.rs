@@ -4,10 +4,11 @@
 use super::{Search, cost::Cost, first_trials, judge::evidence_of, task::Task};
 use crate::{
     exit::{Exit, Failure},
+    history,
     series::{Outcome, Proposal, Series},
     store::{RunDir, replace_json},
     test::{NetworkKind, Test},
-    verdict::{Accusation, Evidence, Harm, Identity, Trouble, TroubleKind},
+    verdict::{Accusation, Evidence, Harm, Identity, Trouble, TroubleKind, has_outcome},
 };
 use std::fs;
 
@@ -81,9 +82,7 @@ impl Run {
     fn refutes(&self, bug: &Accusation) -> bool {
         let Some(results) = self.outcome.results.as_ref() else { return false };
         let has_run = match &bug.origin.identity {
-            Identity::Command { command, .. } => {
-                results.stats.operations.get(command).is_some_and(|it| it.contains_key("ok"))
-            }
+            Identity::Command { command, .. } => has_outcome(results, command, history::Outcome::Ok),
             _ => self.outcome.operations > 0,
         };
         has_run && self.outcome.exit < Exit::Trouble && !self.shows(bug)

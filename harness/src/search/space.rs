@@ -10,7 +10,7 @@ use crate::{
     nemesis::{self, AtCall, FAMILIES, Family, FaultKind, Need, suitable},
     points::Crash,
     seed,
-    system::{NodePart, Profile, System, dependencies, tests_clients},
+    system::{NodePart, Profile, System, tests_clients},
     test::{Equipment, NetworkKind, Test},
 };
 use std::{fs::OpenOptions, path::PathBuf, sync::Arc, time::Duration};
@@ -113,10 +113,6 @@ impl Space {
     /// Returns whether a source may time the faults of its trials, as long as they keep to the role of the test.
     pub(super) fn can_aim_at_roles(&self) -> bool {
         self.usual.elections_max.is_none() && self.varies_length() && self.own_rules().all(|rule| rule == "role")
-    }
-
-    pub(super) fn is_application(&self) -> bool {
-        !dependencies(&*self.system, &self.usual).is_empty()
     }
 
     pub(super) fn is_simulated_cluster(&self) -> bool {

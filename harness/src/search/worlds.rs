@@ -146,7 +146,9 @@ impl<'a> Search<'a> {
             trial.test.out = self.trials_folder().join(name);
             trial.clone()
         }));
-        let mut probe = Probe::new(waiting, self.budget.total(), self.budget.left());
+        // An application would lose its faults at messages, so it may take twice as long.
+        let patience = if simulated.first().system.is_application() { 2 } else { 1 };
+        let mut probe = Probe::new(waiting, self.budget.total() * patience, self.budget.left());
         series.jobs = Some(self.jobs.chosen.unwrap_or(2));
         series.run(&mut probe)?;
         let is_over = self.budget.left().is_zero() || self.is_ended();

@@ -118,6 +118,12 @@ pub trait System: Send + Sync {
         false
     }
 
+    /// Returns whether any role is a dependency.
+    #[doc(hidden)]
+    fn is_application(&self) -> bool {
+        self.is_dependency(None) || self.roles().iter().any(|role| self.is_dependency(Some(&role.name)))
+    }
+
     /// Returns whether a supervisor starts the nodes of a role again after each exit.
     #[doc(hidden)]
     fn is_supervised(&self, _role: &str) -> bool {
@@ -283,7 +289,7 @@ pub trait System: Send + Sync {
     }
 }
 
-/// Returns the nodes of the roles that are dependencies. A system that has some is an *application*.
+/// Returns the nodes of the roles that are dependencies.
 pub(crate) fn dependencies(system: &dyn System, test: &Test) -> Vec<String> {
     test.node_names().into_iter().filter(|node| system.is_dependency(Some(test.role_name(node)))).collect()
 }
@@ -292,7 +298,7 @@ pub(crate) fn dependencies(system: &dyn System, test: &Test) -> Vec<String> {
 pub(crate) fn tests_clients(system: &dyn System, test: &Test) -> bool {
     match test.commands {
         Some(_) => system.roles_of_commands().is_empty(),
-        None => !dependencies(system, test).is_empty(),
+        None => system.is_application(),
     }
 }
 

@@ -1,7 +1,7 @@
 //! The record of a program that has failed, and the one decision whether that is excused.
 
 use super::{Accusation, Evidence, Gap, Identity, Manner, Origin, PROCESSES, Rule};
-use crate::{checker::Results, test::Commands};
+use crate::{checker::Results, history::Outcome, test::Commands};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -67,6 +67,11 @@ impl End {
     fn checker(&self) -> &'static str {
         if self.command.is_some() { Commands::NAME } else { PROCESSES }
     }
+}
+
+/// Returns whether a start of a command, or an operation with this function, has had an outcome.
+pub(crate) fn has_outcome(results: &Results, name: &str, outcome: Outcome) -> bool {
+    results.stats.operations.get(name).and_then(|ends| ends.get(outcome.name())) > Some(&0)
 }
 
 fn count_name(rule: Rule) -> String {

@@ -187,7 +187,7 @@ impl Explanation {
         self.timeline = Paths::read(run, Some(violation));
         self.needed =
             read_json::<NeededFaults>(&run.dir.needed_faults()).ok().filter(|it| Some(&it.subject) == accusation);
-        let explained = with_records(run, &moments(violation), |records| {
+        let mut explained = with_records(run, &moments(violation), |records| {
             let mut explained = ExplainedViolation::at_node(records, checker, violation, node, outage);
             explained.said = accusation.map(|it| violation::said(&it.origin, violation)).unwrap_or_default();
             explained.node.iter_mut().for_each(|node| node.role = run.role_of(&node.name).map(str::to_owned));
@@ -206,10 +206,14 @@ impl Explanation {
         for path in self.timeline.iter_mut().flat_map(|timeline| &mut timeline.paths) {
             path.steps.retain(|step| step.fault.is_none_or(|id| !explained.needless.contains(&id)));
         }
-        if let Some(timeline) = &mut self.timeline {
-            let mut faults = Vec::from_iter(explained.faults.iter().map(|fault| fault.id));
-            faults.sort_by_key(|id| self.needed.as_ref().is_some_and(|needed| !needed.enough.contains(id)));
-            timeline.keep_exchanges(faults.into_iter());
+        if let Some(timeline) = self.timeline.as_mut().filter(|it| !it.exchanges.is_empty()) {
+            // Of several like faults, each may be enough, but only one has hit the job or the record of this failure.
+            let has_clue = |id| timeline.exchanges.iter().any(|it| it.fault == id && it.has_clue);
+            let is_enough = |id| self.needed.as_ref().is_some_and(|needed| needed.enough.contains(&id));
+            if timeline.paths.is_empty() && self.crash.as_ref().and_then(Crash::proved_fault).is_none() {
+                explained.faults.sort_by_key(|fault| (!has_clue(fault.id), !is_enough(fault.id)));
+            }
+            timeline.keep_exchanges(explained.faults.iter().map(|fault| fault.id));
         }
         self.race = Race::of(run, violation);
         // Without one pause, all later ones differ.

@@ -97,6 +97,9 @@ fn page(run: &Run, records: &Records) -> Markup {
         title { (headline.word) " · " @if let Some(it) = explained { (title(&it.property)) " · " } (run.summary_line()) }
         style { (PreEscaped(STYLE)) }
     };
+    let has_failed = failure.is_some();
+    let nearby = timeline.map_or(&[][..], |it| &it.nearby);
+    let happenings = html! { @if has_times { (happenings::section(run, &output, nearby, failure)) } };
     let body = html! {
         main {
             (masthead(run, &headline, explanation.as_ref()))
@@ -106,13 +109,14 @@ fn page(run: &Run, records: &Records) -> Markup {
             @if has_times { (second::section(run, records)) }
             (violation::section(run, &headline.reason))
             (messages::section(run))
-            @if has_times { (happenings::section(run, &output, timeline.map_or(&[], |it| &it.nearby), failure)) }
+            @if has_failed { (happenings) }
             (evidence::checkers(run))
             (evidence::faults(run))
             (proof::section(run))
             (measure::availability(run))
             (measure::operations(run))
             (charts(run, records, lines))
+            @if !has_failed { (happenings) }
             (history::section(run))
             (appendix::how_to_read(run))
             (appendix::plan(run))

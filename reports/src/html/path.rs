@@ -36,7 +36,7 @@ pub fn section(id: &str, paths: &Paths, nodes: &[String]) -> Markup {
             }
             p.hint { (prose(&paths.notes.join(" "))) }
         } }
-        @for exchange in paths.exchanges.values() { section {
+        @for exchange in paths.exchanges.iter().map(|it| &it.path) { section {
             h2 { "The messages around " (prose(&exchange.title)) }
             (picture(exchange, nodes))
         } }

@@ -124,6 +124,10 @@ impl Kernel {
                 self.trace_relay([source, joint.target]);
                 self.network().join(source, joint);
             }
+            Request::Spare { host } => {
+                let host = self.host_at(host)?;
+                self.spared_hosts.insert(host);
+            }
             Request::BeginSample => self.messages.begin_sample(),
             Request::EndSample => {
                 let sample = self.messages.end_sample();

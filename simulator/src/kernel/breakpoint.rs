@@ -132,7 +132,7 @@ impl Kernel {
     }
 
     pub(super) fn own_mappings(&self) -> Vec<Mapping> {
-        let Some(reader) = self.breakpoints.probes.reader else { return Vec::new() };
+        let Some(reader) = self.breakpoints.probes.reader.filter(|_| !self.is_spared()) else { return Vec::new() };
         let is_own = |mapping: &Mapping| mapping.is_private_code && (reader.is_own)(Path::new(&mapping.path));
         let runtime = |mapping: &Mapping| Runtime::of_file(mapping.open(self.current)?.0);
         mappings(self.current).into_iter().filter(|it| is_own(it) && runtime(it).is_none()).collect()

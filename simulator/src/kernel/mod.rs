@@ -51,7 +51,7 @@ use crate::{
     clock::{Clocks, NEVER},
     fingerprint::Recorder,
     linux::{self, Event, Memory, Tid, vdso::Vdso},
-    net::Network,
+    net::{HostId, Network},
 };
 use rand::{RngExt, SeedableRng, rngs::Xoshiro256PlusPlus};
 use rustc_hash::FxHashMap;
@@ -85,6 +85,7 @@ pub struct Kernel {
     schedule: schedule::Schedule,
     pub cues: cue::Cues,
     holds: BTreeMap<u64, hold::Hold>,
+    pub spared_hosts: BTreeSet<HostId>,
     pub messages: messages::Messages,
     crashes: crash::Crashes,
     breakpoints: breakpoint::Breakpoints,
@@ -154,6 +155,7 @@ pub fn run(simulation: &Simulation, used: Option<&mut UsedFiles>, probes: &Probe
         schedule: schedule::Schedule::new(simulation.stop_at_ns.unwrap_or(NEVER)),
         cues: cue::Cues::new(&simulation.cues),
         holds: BTreeMap::new(),
+        spared_hosts: BTreeSet::new(),
         messages: Default::default(),
         crashes: crash::Crashes::default(),
         breakpoints: breakpoint::Breakpoints::new(probes),

@@ -30,6 +30,10 @@ impl Kernel {
         scope.host == Some(thread.host) && !process.has_first_program || process.lineage.contains(&scope.root)
     }
 
+    pub(super) fn is_spared(&self) -> bool {
+        self.spared_hosts.contains(&self.threads[&self.current].host)
+    }
+
     /// Returns whether the current process has several threads, or may share a map with another process of its host.
     pub(super) fn shares_memory(&self) -> bool {
         let thread = &self.threads[&self.current];
@@ -45,7 +49,7 @@ impl Kernel {
     /// Notes that the current process has got a thread, a child or a shared map.
     pub(super) fn note_sharing(&mut self) {
         // A process with many threads is examined only at its second one.
-        let is_news = self.process().threads.len() <= 2 && self.thread().pid != self.first;
+        let is_news = self.process().threads.len() <= 2 && self.thread().pid != self.first && !self.is_spared();
         if is_news && !self.breakpoints.so_far.can_race && self.shares_memory() {
             let program = self.foreign_program();
             self.breakpoints.so_far.can_race = !self.own_mappings().is_empty();

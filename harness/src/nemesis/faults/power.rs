@@ -165,6 +165,8 @@ async fn die(
     let cluster = context.cluster;
     let ended = tokio::select! {
         biased;
+        // A timer would let the node run until the next whole millisecond.
+        () = std::future::ready(()), if patience.is_zero() => None,
         ended = cluster.await_own_end(node, *pid, patience) => ended,
         _ = context.wait_until(context.now() + patience.as_nanos() as u64) => None,
     };

@@ -4,7 +4,7 @@ use super::{Aim, PlannedFault, role::ROLE, run::NemesisContext};
 use crate::{
     history::{Fault, Link},
     machine::monotonic_ns,
-    nemesis::plan::message::{AwaitedMessage, SENT_AT, STACK},
+    nemesis::plan::message::AwaitedMessage,
     points::Hosts,
 };
 use simulator::{
@@ -16,6 +16,19 @@ use tokio::{io::AsyncReadExt, net::unix::pipe::Receiver};
 
 /// A fault that names no message takes one of so many next ones.
 const NEXT_MESSAGES: u64 = 8;
+
+/// The names of two parameters in the record of a fault.
+const SENT_AT: &str = "message_sent_at_ns";
+const STACK: &str = "message_stack";
+
+/// Returns the time of the message at which a fault has begun, in ns since the start of the run.
+pub fn sent_at(fault: &Fault) -> Option<u64> {
+    fault.parameters.get(SENT_AT)?.as_u64()
+}
+
+pub(crate) fn stack_of_message(fault: &Fault) -> u32 {
+    fault.parameters.get(STACK).and_then(|stack| stack.as_u64()).unwrap_or(0) as u32
+}
 
 impl NemesisContext<'_> {
     /// Records the message in the fault. The plan gets the new end, and the sender as its target unless it has one.
@@ -36,8 +49,8 @@ impl NemesisContext<'_> {
             planned.nodes = vec![if from == Link::CLIENTS { to } else { from }.to_owned()];
         }
         fault.parameters.insert(Fault::MESSAGE.to_owned(), hosts.between_nodes(&message).to_string().into());
-        fault.evidence.numbers.insert(SENT_AT.to_owned(), now.saturating_sub(monotonic_ns().saturating_sub(time)));
-        fault.evidence.numbers.extend((message.stack != 0).then(|| (STACK.to_owned(), message.stack.into())));
+        fault.parameters.insert(SENT_AT.to_owned(), now.saturating_sub(monotonic_ns().saturating_sub(time)).into());
+        fault.parameters.extend((message.stack != 0).then(|| (STACK.to_owned(), message.stack.into())));
         Ok(trap)
     }
 

@@ -4,7 +4,7 @@ mod core;
 pub(super) mod episode;
 mod inside;
 mod links;
-mod message;
+pub(super) mod message;
 pub(super) mod paced;
 pub(super) mod rule;
 pub(super) mod run;

@@ -11,9 +11,6 @@ pub const AT_MESSAGE: Parameter = Parameter::new(
     "after its start, the fault waits for a message: n2 sends `SET` to n1, or n1 answers `COMMIT` 3 times",
     Domain::Name,
 );
-/// The names in the evidence of the time at which the message of a fault was sent, and of the hash of its stack.
-pub const SENT_AT: &str = "message_sent_at_ns";
-pub const STACK: &str = "message_stack";
 
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct AwaitedMessage {

@@ -42,7 +42,7 @@ pub(super) const SOURCES: &[Entry] = &[
     Entry::of::<long_faults::LongFaults>("long-faults", 3, 1, 1),
     Entry::of::<races::Races>("races", 1, 8, 1),
     Entry::of::<random::Random>("random", 3, 1, 1),
-    Entry::of::<outages::Outages>("outages", 1, 1, 4),
+    Entry::of::<outages::Outages>("outages", 1, 1, 6),
     Entry::of::<crash_points::Messages>("messages", 1, 1, 8),
 ];
 /// The factor for the weight of a source that has untried targets.
@@ -143,7 +143,7 @@ impl Entry {
 
     pub fn weight(&self, source: &dyn Source, space: &Space) -> u32 {
         let weight = match space.profile.has_server {
-            true if space.is_application() => self.for_application,
+            true if space.system.is_application() => self.for_application,
             true => self.for_server,
             false => self.for_commands,
         };

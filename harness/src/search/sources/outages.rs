@@ -22,6 +22,7 @@ pub(super) struct Outages {
     /// The trials that have begun, by the name of their subject.
     tries: BTreeMap<String, u64>,
     is_repeating: bool,
+    are_unique_ones_tried: bool,
 }
 
 struct Subject<'a> {
@@ -30,10 +31,20 @@ struct Subject<'a> {
     kind: &'static FaultKind,
 }
 
+/// What a subject adds to the faults at messages. Those that add most come first.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Novelty {
+    /// The application runs its code for a shutdown, or is left with half-open connections.
+    Great,
+    /// A dependency refuses connections, or is left with half-open ones.
+    Some,
+    Little,
+}
+
 impl Source for Outages {
     fn propose(&mut self, draw: &mut Draw<'_>, _: &mut Corpus) -> Result<Option<Trial>, String> {
         let space = draw.space;
-        if !space.is_application() || !space.can_aim_at_roles() {
+        if !space.system.is_application() || !space.can_aim_at_roles() {
             return Ok(None);
         }
         let Some(subject) = self.next(draw) else { return Ok(None) };
@@ -62,7 +73,7 @@ impl Source for Outages {
     }
 
     fn has_untried(&self) -> bool {
-        !self.is_repeating
+        !self.are_unique_ones_tried
     }
 }
 
@@ -73,13 +84,17 @@ impl Outages {
         let mut subjects = Vec::new();
         for role in roles.into_iter().filter(|role| space.usual.aims_at(Some(role))) {
             let is_dependency = space.system.is_dependency(Some(role));
-            let kinds = draw.kinds.iter().filter(|kind| Purpose::Removal.weight(kind) > 0.0 && !kind.is_invasive());
+            // A finding under a fault of one role says nothing about that fault of another one.
+            let kinds = if self.is_repeating { &draw.kinds } else { &space.kinds }
+                .iter()
+                .filter(|kind| Purpose::Removal.weight(kind) > 0.0 && !kind.is_invasive());
             subjects.extend(kinds.map(|kind| Subject { role, is_dependency, kind }));
         }
         subjects.shuffle(&mut draw.rng);
-        let subject = subjects.into_iter().min_by_key(|it| (self.tries.get(&it.name()).copied(), it.rank()))?;
+        let subject = subjects.into_iter().min_by_key(|it| (self.tries.get(&it.name()).copied(), it.novelty()))?;
         let tries = self.tries.entry(subject.name()).or_default();
         self.is_repeating = *tries > 0;
+        self.are_unique_ones_tried |= self.is_repeating || subject.novelty() == Novelty::Little;
         *tries += 1;
         Some(subject)
     }
@@ -90,17 +105,14 @@ impl Subject<'_> {
         format!("{} {}", self.kind.name, self.role)
     }
 
-    /// Subjects come first if no fault at a message does the same to the application: only a shutdown runs its code for that,
-    /// only a power failure leaves connections half-open, and only a restart lets a dependency refuse connections.
-    fn rank(&self) -> u8 {
-        let restarts = self.kind.processes == Processes::Killed;
-        let is_orderly = restarts && self.kind.traits.at_call.is_none();
-        if self.kind.needs == Need::Power || is_orderly && !self.is_dependency {
-            0
-        } else if restarts && self.is_dependency {
-            1
-        } else {
-            2
+    fn novelty(&self) -> Novelty {
+        let is_power = self.kind.needs == Need::Power;
+        let is_orderly = self.kind.traits.at_call.is_none();
+        match (self.kind.processes, self.is_dependency) {
+            (Processes::Killed, true) if is_power => Novelty::Great,
+            (Processes::Killed, false) if is_orderly => Novelty::Great,
+            (Processes::Killed, _) if is_power || self.is_dependency => Novelty::Some,
+            _ => Novelty::Little,
         }
     }
 }

@@ -1,25 +1,30 @@
 //! Keeps the messages around each fault, and whether they were read. A failed command has no write that could be followed, so
 //! these show what its system was doing.
 
-use super::{Path, PathStep, PathStepKind as Kind, inquiry::Scene};
+use super::{FaultMessages, Path, PathStep, PathStepKind as Kind, inquiry::Scene};
 use crate::{
     fault_row::named,
-    text::{clip, duration},
+    text::{at_exactly, clip, duration},
 };
 use harness::{
     history::{Effect, Fault},
-    nemesis::SENT_AT,
+    nemesis::sent_at,
     timeline::{Action, Event, Flow, FlowId, Parties, Party},
 };
-use std::collections::{BTreeMap, VecDeque};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, VecDeque},
+};
 
 const FAULTS_MAX: usize = 64;
 const RECENT_MAX: usize = 512;
 /// The numbers of messages that are shown before a fault, during it, and after it. Of the later ones during it, so many are
 /// kept, because they are shown if they are never read.
-const BEFORE: usize = 3;
+const BEFORE: usize = 4;
 const SHOWN: usize = 4;
 const KEPT: usize = 64;
+/// A shorter number may be in a message by chance.
+const ID_LETTERS_MIN: usize = 6;
 const EXCERPT_BYTES: usize = 256;
 const EXCERPT_LETTERS: usize = 72;
 /// A message that is read later than this is called late, and the time of a caught one is this exact, in ns.
@@ -36,7 +41,10 @@ struct Message {
     /// The position of its first byte in its flow.
     offset: u64,
     excerpt: String,
+    has_clue: bool,
     read_at: Option<u64>,
+    /// Whether its receiver has closed the connection.
+    is_refused: bool,
 }
 
 struct Exchange<'a> {
@@ -58,18 +66,24 @@ struct Stream {
 
 pub(super) struct Exchanges<'a> {
     all: Vec<Exchange<'a>>,
+    clue: Option<String>,
     recent: VecDeque<Message>,
     streams: BTreeMap<FlowId, Stream>,
 }
 
 impl<'a> Exchanges<'a> {
-    pub fn new(faults: impl DoubleEndedIterator<Item = &'a Fault>) -> Exchanges<'a> {
+    pub fn new(faults: impl DoubleEndedIterator<Item = &'a Fault>, said: &str) -> Exchanges<'a> {
         let exchange = |fault: &'a Fault| {
-            let start = fault.evidence.numbers.get(SENT_AT).map(|time| time + SAME_MOMENT).or(fault.started)?;
+            let start = sent_at(fault).map(|time| time + SAME_MOMENT).or(fault.started)?;
             Some(Exchange { fault, start, opener: None, before: None, during: Vec::new(), after: Vec::new() })
         };
         let felt = faults.rev().filter(|fault| fault.evidence.effect == Effect::Installed).take(FAULTS_MAX);
-        Exchanges { all: felt.filter_map(exchange).collect(), recent: VecDeque::new(), streams: BTreeMap::new() }
+        Exchanges {
+            all: felt.filter_map(exchange).collect(),
+            clue: clue(said),
+            recent: VecDeque::new(),
+            streams: BTreeMap::new(),
+        }
     }
 
     pub fn observe(&mut self, Event { time, process, action, .. }: &Event, parties: &Parties) {
@@ -92,7 +106,9 @@ impl<'a> Exchanges<'a> {
                     opener,
                     offset,
                     excerpt: excerpt(bytes),
+                    has_clue: self.clue.as_ref().is_some_and(|clue| names(bytes).any(|it| it == clue.as_bytes())),
                     read_at: None,
+                    is_refused: false,
                 };
                 self.all.iter_mut().for_each(|exchange| exchange.add(&message, parties));
                 self.recent.push_front(message);
@@ -101,22 +117,33 @@ impl<'a> Exchanges<'a> {
             Action::Receive(flow, bytes) if flow.id.is_stream() => {
                 let Some(stream) = self.streams.get_mut(&flow.id) else { return };
                 stream.read += bytes.len() as u64;
-                let kept =
-                    self.all.iter_mut().flat_map(|it| it.before.iter_mut().chain([&mut it.during, &mut it.after]));
-                for message in kept.flatten().chain(&mut self.recent) {
-                    if message.read_at.is_none() && message.flow.id == flow.id && message.offset < stream.read {
-                        message.read_at = Some(*time);
-                    }
-                }
+                let read = stream.read;
+                self.unread(flow.id).filter(|it| it.offset < read).for_each(|it| it.read_at = Some(*time));
             }
+            Action::Close(flow) => self.unread(flow.id.reversed()).for_each(|it| it.is_refused = true),
             _ => {}
         }
     }
 
-    /// Returns the exchanges by the IDs of their faults.
-    pub fn finish(self, scene: &Scene) -> BTreeMap<u64, Path> {
-        self.all.iter().map(|it| (it.fault.id, it.path(scene))).filter(|(_, path)| path.steps.len() > 1).collect()
+    fn unread(&mut self, flow: FlowId) -> impl Iterator<Item = &mut Message> {
+        let kept = self.all.iter_mut().flat_map(|it| it.before.iter_mut().chain([&mut it.during, &mut it.after]));
+        kept.flatten().chain(&mut self.recent).filter(move |it| it.read_at.is_none() && it.flow.id == flow)
     }
+
+    pub fn finish(self, scene: &Scene) -> Vec<FaultMessages> {
+        let all = self.all.iter().map(|it| it.finish(scene, self.clue.as_deref().unwrap_or_default()));
+        all.filter(|it| it.path.steps.iter().any(|step| step.kind != Kind::Context)).collect()
+    }
+}
+
+/// Returns the longest number or ID in the words of a failure. It may name the job or the record that went wrong.
+fn clue(said: &str) -> Option<String> {
+    let numbers = names(said.lines().next()?.as_bytes()).filter(|name| name.iter().any(u8::is_ascii_digit));
+    Some(String::from_utf8_lossy(numbers.min_by_key(|name| Reverse(name.len()))?).into_owned())
+}
+
+fn names(bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
+    bytes.split(|byte| !byte.is_ascii_alphanumeric() && !b"-$*".contains(byte))
 }
 
 /// Returns the first bytes as text, with one space for each run of those that are not printable.
@@ -127,7 +154,7 @@ fn excerpt(bytes: &[u8]) -> String {
 
 impl Exchange<'_> {
     fn begin(&mut self, recent: &VecDeque<Message>, parties: &Parties) {
-        let caught = recent.front().filter(|_| self.fault.evidence.numbers.contains_key(SENT_AT));
+        let caught = recent.front().filter(|_| sent_at(self.fault).is_some());
         self.opener = caught.map(|message| message.opener);
         let mut before = Vec::from_iter(recent.iter().filter(|it| self.concerns(it, parties)).take(BEFORE).cloned());
         before.reverse();
@@ -151,13 +178,16 @@ impl Exchange<'_> {
         }
     }
 
-    fn path(&self, scene: &Scene) -> Path {
+    fn finish(&self, scene: &Scene, clue: &str) -> FaultMessages {
         let title = named(self.fault);
         let context = |time, text: String| PathStep::new(time, Kind::Context, None, text);
         let mut steps = Vec::from_iter(self.before.iter().flatten().map(|it| it.step(scene)));
         steps.push(context(self.start, "the fault began".to_owned()));
         let (first, later) = self.during.split_at(self.during.len().min(SHOWN));
-        let unread = Vec::from_iter(later.iter().filter(|it| it.is_lost(scene)).take(SHOWN));
+        let mut unread = Vec::from_iter(later.iter().filter(|it| it.is_lost(scene)));
+        unread.sort_by_key(|it| !it.has_clue);
+        unread.truncate(SHOWN);
+        unread.sort_by_key(|it| it.time);
         steps.extend(first.iter().chain(unread.iter().copied()).map(|it| it.step(scene)));
         let healed = self.fault.healed.filter(|healed| (self.start + PROMPT..scene.until).contains(healed));
         steps.extend(healed.map(|time| context(time, "the fault was healed".to_owned())));
@@ -170,13 +200,25 @@ impl Exchange<'_> {
         );
         notes
             .extend((later.len() > unread.len()).then(|| "Further messages during the fault are left out.".to_owned()));
-        Path { title, facts: Vec::new(), steps, notes, is_repeated: false }
+        let mut shown = self.before.iter().flatten().chain(first).chain(unread);
+        let first_clue = shown.find(|it| it.has_clue).map(|it| at_exactly(it.time));
+        let has_clue = first_clue.is_some();
+        notes.extend(
+            first_clue
+                .filter(|_| clue.len() >= ID_LETTERS_MIN)
+                .map(|time| format!("The message at {time} has `{clue}`.")),
+        );
+        FaultMessages {
+            fault: self.fault.id,
+            has_clue,
+            path: Path { title, facts: Vec::new(), steps, notes, is_repeated: false },
+        }
     }
 }
 
 impl Message {
     fn is_lost(&self, scene: &Scene) -> bool {
-        self.flow.id.is_stream() && self.read_at.is_none() && self.time + PROMPT < scene.until
+        self.flow.id.is_stream() && self.read_at.is_none() && (self.is_refused || self.time + PROMPT < scene.until)
     }
 
     fn step(&self, scene: &Scene) -> PathStep {
@@ -186,7 +228,7 @@ impl Message {
             Some(time) if time - self.time > PROMPT => {
                 (Kind::Message, format!(", read {} later", duration(time - self.time)))
             }
-            None if self.is_lost(scene) => (Kind::UnreadMessage, ", NOT READ".to_owned()),
+            None if self.is_lost(scene) => (Kind::UnreadMessage, ", not read".to_owned()),
             _ => (Kind::Message, String::new()),
         };
         let text = format!("{from} → {to}{fate}: {}", clip(&self.excerpt, EXCERPT_LETTERS));

@@ -20,7 +20,7 @@ use harness::{
     checker::Violation,
     exit::Exit,
     history::{Fault, Outcome},
-    nemesis::SENT_AT,
+    nemesis::sent_at,
     source_lines,
     store::{RunDir, read_json, replace_json},
     test::Commands,
@@ -79,7 +79,7 @@ impl Inquiry {
         run.test.as_ref().filter(|test| test.deterministic)?;
         let violation = chosen(&run, question).ok()?.map(|(_, violation)| violation.clone());
         let stuck = stuck(&run, violation.as_ref());
-        let is_useful = stuck.is_some() || violation.is_some() && has_links(&run);
+        let is_useful = stuck.is_some() || violation.is_some() && has_messages(&run);
         let is_new = Paths::read(&run, violation.as_ref()).is_none();
         (is_useful && is_new).then(|| Inquiry { run, violation, strings: Vec::new(), stuck, writes: usize::MAX })
     }
@@ -128,6 +128,13 @@ impl Inquiry {
         Ok(paths)
     }
 
+    /// Returns the words with which a program has reported the violation.
+    fn said(&self) -> Option<String> {
+        let violation = self.violation.as_ref()?;
+        let all = Evidence::read(&self.run.dir, self.run.results.as_ref()?).accusations;
+        Some(all.into_iter().find(|it| it.summary == violation.summary && it.time == violation.time)?.origin.said)
+    }
+
     fn epoch(&self) -> u64 {
         self.run.epoch.unwrap_or(0)
     }
@@ -147,12 +154,10 @@ impl Inquiry {
     }
 
     fn read(&self, replay: &RunDir, subjects: &[Subject], until: u64) -> io::Result<Reading<'_>> {
-        let is_shown = |fault: &&Fault| {
-            self.violation.is_some() && (subjects.is_empty() || fault.evidence.numbers.contains_key(SENT_AT))
-        };
+        let is_shown = |fault: &&Fault| self.violation.is_some() && (subjects.is_empty() || sent_at(fault).is_some());
         let faults = self.run.faults.iter().filter(|fault| is_shown(fault) && fault.started <= Some(until));
         let mut reading = Reading {
-            exchanges: Exchanges::new(faults),
+            exchanges: Exchanges::new(faults, &self.said().unwrap_or_default()),
             parties: Parties::new(self.run.lives.iter().map(|life| life.node.clone()).collect()),
             tracker: Tracker::new(subjects),
             nearby: Nearby::default(),
@@ -230,8 +235,8 @@ impl Inquiry {
     }
 }
 
-/// A single node has links if the commands run beside it.
-fn has_links(run: &Run) -> bool {
+/// A single node gets messages if the commands run beside it.
+fn has_messages(run: &Run) -> bool {
     !run.is_one_machine() || run.operations.iter().any(|it| it.outcome == Outcome::Fail && it.node.is_none())
 }
 
@@ -252,7 +257,7 @@ fn stuck(run: &Run, violation: Option<&Violation>) -> Option<(Stuck, u64)> {
         return Some((Stuck::Family(end.process), end.time));
     }
     if let Some(time) =
-        violation.filter(|it| it.property.starts_with(Commands::PROPERTY) && has_links(run)).and_then(|it| it.time)
+        violation.filter(|it| it.property.starts_with(Commands::PROPERTY) && has_messages(run)).and_then(|it| it.time)
     {
         return Some((Stuck::HalfOpen, time));
     }

@@ -26,7 +26,6 @@ pub use nearby::{Category, Happening};
 use crate::run::Run;
 use harness::{checker::Violation, store::read_json};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
 
 /// The number of faults whose messages are shown.
 const EXCHANGES_MAX: usize = 2;
@@ -37,14 +36,22 @@ pub struct Paths {
     /// The summary of the violation, if they are about one.
     violation: Option<String>,
     pub paths: Vec<Path>,
-    /// The messages around each fault, by its ID.
     #[serde(default)]
-    pub(crate) exchanges: BTreeMap<u64, Path>,
+    pub(crate) exchanges: Vec<FaultMessages>,
     /// Sentences about processes that hang.
     pub waits: Vec<String>,
     /// Sentences about what the timeline cannot show.
     pub notes: Vec<String>,
     pub(crate) nearby: Vec<Happening>,
+}
+
+/// The messages around a fault.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct FaultMessages {
+    pub fault: u64,
+    /// Whether one of them has the number or the ID that the failure names.
+    pub has_clue: bool,
+    pub path: Path,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -103,7 +110,8 @@ impl Paths {
 
     /// Keeps the messages of the first of these faults.
     pub(super) fn keep_exchanges(&mut self, faults: impl Iterator<Item = u64>) {
-        self.exchanges = faults.filter_map(|id| self.exchanges.remove_entry(&id)).take(EXCHANGES_MAX).collect();
+        let found = faults.filter_map(|id| self.exchanges.iter().find(|it| it.fault == id));
+        self.exchanges = found.take(EXCHANGES_MAX).cloned().collect();
     }
 
     pub(super) fn has_repeat(&self) -> bool {

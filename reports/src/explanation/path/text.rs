@@ -25,7 +25,10 @@ impl Paths {
         }
         lines.extend(notes(&self.notes));
         lines.extend(
-            self.exchanges.values().flat_map(|it| it.lines(format!("the messages around {}", it.title), false)),
+            self.exchanges
+                .iter()
+                .map(|it| &it.path)
+                .flat_map(|it| it.lines(format!("the messages around {}", it.title), false)),
         );
         lines
     }

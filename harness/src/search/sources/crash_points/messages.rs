@@ -9,7 +9,7 @@ use super::{
 };
 use crate::{
     history::{Effect, Link},
-    nemesis::{Aim, EPISODE, STACK, Wait},
+    nemesis::{Aim, EPISODE, Wait, stack_of_message},
     points::{MessageKind, Point},
     search::{
         Space, State, Trial,
@@ -60,7 +60,7 @@ impl Source for Messages {
                 && let Point::Message(mut point) = tried.point
             {
                 // A fault cannot wait for a stack, so it may have hit another point of its kind.
-                point.stack = fault.evidence.numbers.get(STACK).map_or(0, |stack| *stack as u32);
+                point.stack = stack_of_message(fault);
                 table.count(&(test.variant.clone(), Point::Message(point)), tried.way);
             }
         }
@@ -73,7 +73,13 @@ impl Source for Messages {
             is_complete &= key.is_some();
             if let Some(((_, point), trial)) = key.zip(ended.in_corpus) {
                 let hit = Hit { trial, time_ns: sending.time, situation: None, detail: sending.clone() };
-                corpus.messages.add(self.order.add(point, sending.number), hit, rng);
+                let follows_fault =
+                    ended.faults().iter().any(|it| it.started.is_some_and(|start| start < sending.time));
+                let name = self.order.add(point, sending.number);
+                if !follows_fault {
+                    self.order.prefer(&name);
+                }
+                corpus.messages.add(name, hit, rng);
             }
         }
         if !is_complete {
@@ -88,7 +94,8 @@ impl Source for Messages {
 
 impl Messages {
     fn trial(&mut self, way: Way, draw: &mut Draw<'_>, corpus: &mut Corpus) -> Option<Trial> {
-        let kind = kind_of(&draw.kinds, way, 0)?;
+        // A finding at one message hides none at the others, so its nemesis is not avoided.
+        let kind = kind_of(&draw.space.kinds, way, 0)?;
         let mut next = self.begin_next(way, draw)?;
         if next.turn == 0 {
             self.repeating.remove(&way);
@@ -120,7 +127,7 @@ impl Messages {
         self.running.insert(draw.number, tries);
         end += timeline.start + timeline.fail_over;
         // A healthy majority hides the damage of a node. But a restart would repair a worker that is stuck.
-        if !draw.space.is_application() && draw.space.allows_episodes() && draw.rng.half() {
+        if !draw.space.system.is_application() && draw.space.allows_episodes() && draw.rng.half() {
             end = timeline.last_faults(Duration::from_millis(end.as_millis() as u64));
         }
         Some(timeline.finish(end))

@@ -12,7 +12,7 @@ pub(super) use messages::Messages;
 
 use super::{Ended, Source, crash_states};
 use crate::{
-    history::Effect,
+    history::{Effect, Outcome},
     nemesis::is_turn_of_short_write,
     points::{Passing, Point},
     search::{
@@ -23,6 +23,7 @@ use crate::{
     },
     seed,
     test::CommandKind,
+    verdict::has_outcome,
 };
 use faults::{Aimed, kind_of};
 use order::{Next, Order};
@@ -134,8 +135,6 @@ fn is_checked(ended: &Ended<'_>) -> bool {
         return false;
     };
     let checks = ended.trial.test.commands.as_ref().map(|all| all.of(CommandKind::CHECKS)).unwrap_or_default();
-    let has_ended = |name: &&str| {
-        results.stats.operations.get(*name).is_some_and(|ends| ends.contains_key("ok") || ends.contains_key("fail"))
-    };
+    let has_ended = |name: &&str| has_outcome(results, name, Outcome::Ok) || has_outcome(results, name, Outcome::Fail);
     checks.is_empty() || checks.iter().any(has_ended)
 }

@@ -20,6 +20,8 @@ struct Target {
     begun: BTreeMap<Way, u64>,
     /// The most calls of this sort on such files in a trial.
     calls: u64,
+    #[serde(default)]
+    is_preferred: bool,
 }
 
 pub(super) struct Next {
@@ -36,6 +38,7 @@ pub(super) struct Next {
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Rank {
     tries_in_way: u64,
+    is_deferred: bool,
     trials: u64,
     /// A program often handles all errors of one system call alike, so each call has one before any has two.
     is_known_error: bool,
@@ -49,9 +52,15 @@ impl Order {
     /// Adds a point, and returns its name.
     pub fn add(&mut self, point: Point, calls: u64) -> String {
         let name = format!("{point} {}", point.context());
-        let target = self.0.entry(name.clone()).or_insert(Target { point, begun: BTreeMap::new(), calls });
+        let target =
+            self.0.entry(name.clone()).or_insert(Target { point, begun: BTreeMap::new(), calls, is_preferred: false });
         target.calls = calls.max(target.calls);
         name
+    }
+
+    /// Lets a point have each of its tries before the others do.
+    pub fn prefer(&mut self, name: &str) {
+        self.0.entry(name.to_owned()).and_modify(|target| target.is_preferred = true);
     }
 
     /// Returns the next fault in one of these ways, at a point that fits.
@@ -66,7 +75,7 @@ impl Order {
         let mut of_calls = BTreeMap::<_, u64>::new();
         let mut calls_with_error = BTreeSet::new();
         let mut commits = BTreeMap::<_, u64>::new();
-        for Target { point, begun, calls } in self.0.values() {
+        for Target { point, begun, calls, .. } in self.0.values() {
             *of_calls.entry(point.to_string()).or_default() += begun.values().sum::<u64>();
             let Some(point) = point.file() else { continue };
             calls_with_error.extend(begun.contains_key(&Way::Error).then_some(point.call));
@@ -77,7 +86,9 @@ impl Order {
         }
         let has_only_errors = ways == [Way::Error];
         let mut candidates = Vec::new();
-        for (name, Target { point, begun, calls }) in self.0.iter().filter(|(_, target)| fits(&target.point)) {
+        for (name, Target { point, begun, calls, is_preferred }) in
+            self.0.iter().filter(|(_, target)| fits(&target.point))
+        {
             // A program that goes on after an error usually does so in its most frequent calls, and the file with the most
             // syncs or replacements has its commits. A crash at a write is much like one at the sync after it.
             let head_start = point.file().map_or(0, |point| match point.call {
@@ -94,6 +105,7 @@ impl Order {
             for (way_position, way) in in_order.into_iter().enumerate().filter(|(_, way)| ways.contains(way)) {
                 let rank = Rank {
                     tries_in_way: row.map(|row| row.tries(way)).max(begun.get(&way).copied()).unwrap_or(0),
+                    is_deferred: !is_preferred,
                     trials: begun.values().sum(),
                     is_known_error: has_only_errors
                         && point.file().is_some_and(|it| calls_with_error.contains(&it.call)),

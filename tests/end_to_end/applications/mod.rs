@@ -1,0 +1,184 @@
+//! Applications on a database: faults at messages and on the links of scripts, dependencies, supervisors and hangs.
+
+mod guide;
+mod suites;
+
+use super::{commands::machine, latest, small_system::SmallSystem};
+use std::fs;
+
+const DATABASE: &str = r#"
+test.nodes = 1
+node = { role = "database", dependency = true, command = ["python3", "-S", "database.py", "{data}"], ready = "tcp:7000" }
+"#;
+const WORKER: &str = r#"roles.worker = { supervised = true, command = ["bash", "worker.sh"], ready = "log:up" }"#;
+/// `ask` leaves its answer in `REPLY`.
+const FUNCTIONS: &str = r#"
+connect() { exec 3<>/dev/tcp/n1/7000; }
+ask() { echo "$*" >&3 && read -r <&3; }
+"#;
+const TWO_STEPS: &str = "connect; echo up; while ask TAKE job && ask DONE job; do sleep 0.2; done; exit 1";
+const OPTIONS: &str = "--schedule faults.toml --time-limit 3s --concurrency 1 --rate 5";
+
+fn application(more: &str, scripts: &[(&str, &str)], worker: &str) -> SmallSystem {
+    let bash = |text| format!("#!/bin/bash{FUNCTIONS}{text}\n");
+    let system = machine(&format!("{DATABASE}{more}"), scripts).file("database.py", include_str!("database.py"));
+    let system = system.file("worker.sh", &bash(worker));
+    scripts.iter().fold(system, |system, (name, text)| system.file(&format!("c/{name}"), &bash(text)))
+}
+
+fn with_driver(text: &str) -> SmallSystem {
+    application("commands.timeout = '30s'", &[("serial_driver_a", text)], "")
+}
+
+fn with_worker(text: &str) -> SmallSystem {
+    application(WORKER, &[("serial_driver_a", "sleep 0.2")], text)
+}
+
+fn at_message(fault: &str, message: &str) -> String {
+    format!("{fault}, at_message = '{message}', start = '1s', duration = '1s'")
+}
+
+fn count(system: &SmallSystem, node: &str, line: &str) -> usize {
+    let path = latest(&system.folder().join("runs")).join(format!("nodes/{node}/stdout"));
+    fs::read_to_string(path).expect("output").lines().filter(|it| *it == line).count()
+}
+
+#[track_caller]
+fn assert_has(said: &str, parts: &[&str]) {
+    parts.iter().for_each(|part| assert!(said.contains(part), "no `{part}` in: {said}"));
+}
+
+const LOST: &str = "nemesis = 'message', kind = 'lost'";
+const POWER: &str = "nemesis = 'power', kind = 'whole', nodes = ['n1'], start = '1100ms', duration = '200ms'";
+const RETRY: &str = r#"connect; ask ADD $WHITEWATER_SEED || { connect; ask ADD $WHITEWATER_SEED; } || exit 0
+[ $REPLY = 1 ] || { echo "$WHITEWATER_SEED was added $REPLY times"; exit 1; }"#;
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_lost_answer_leaves_its_request_executed_and_a_lost_request_does_not() {
+    let system = with_driver(RETRY).faults(&[&at_message(LOST, "clients sends `ADD`")]);
+    system.simulate(OPTIONS, 0);
+    assert_eq!(count(&system, "n1", "reset"), 1);
+    let system = system.faults(&[&at_message(LOST, "database answers `ADD` to clients")]);
+    assert_has(&system.simulate(OPTIONS, 1), &["was added 2 times"]);
+    assert_has(&system.run("explain", 0), &["as n1 answers `ADD` to clients", "n1 → client, not read: 1", "client: 2"]);
+    assert_has(&system.test(OPTIONS, 254), &["need --deterministic"]);
+    system.faults(&[&at_message(LOST, "clients sends `OTHER`")]).simulate(OPTIONS, 4);
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_search_finds_the_repeated_request_and_counts_its_messages() {
+    let said = with_driver(RETRY)
+        .run("search --system system.toml --deterministic --jobs 1 --trials 4 --seed 1 --fail-fast", 1);
+    assert_has(&said, &["under message", "2 kinds of messages", "2 with a broken connection"]);
+    assert!(!said.contains("crash point"), "{said}");
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_late_message_keeps_its_place_in_the_connection() {
+    let driver = r#"connect; for n in 1 2 3; do echo ADD $WHITEWATER_SEED >&3; sleep 0.01; done
+for n in 1 2 3; do read -rt 0.5 <&3 || { echo LATE >/dev/tcp/n1/7000; read -r <&3; }; [ $REPLY = $n ] || exit 1; done"#;
+    let system = with_driver(driver).faults(&[&at_message("nemesis = 'message', kind = 'late'", "n1 answers `ADD`")]);
+    system.simulate(OPTIONS, 0);
+    assert_eq!(count(&system, "n1", "LATE"), 1);
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_sender_dies_after_its_message_and_before_its_next_step() {
+    for fault in ["nemesis = 'kill'", "nemesis = 'power', kind = 'whole', sync = 0"] {
+        let worker = "connect; echo up; while echo TAKE >&3; do echo taken; read -r <&3; sleep 0.7; done";
+        let system = with_worker(worker).faults(&[&at_message(fault, "worker sends `TAKE`")]);
+        system.simulate(OPTIONS, 0);
+        assert_eq!(count(&system, "n1", "TAKE"), count(&system, "n2", "taken") + 1, "{fault}");
+    }
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn faults_of_links_reach_scripts() {
+    let mut system = with_driver("connect; sleep 0.3; echo ADD >&3; read -rt 0.1 <&3");
+    let late = "nemesis = 'delay', links = [{ from = 'n1', to = 'clients' }], delay = '200ms', jitter = 0";
+    for fault in [late, "nemesis = 'reset', shape = 'one', every = '100ms'"] {
+        system = system.faults(&[&format!("{fault}, start = '1s', duration = '1s'")]);
+        system.simulate(OPTIONS, 1);
+    }
+    system.simulate("--nemesis duplicate --time-limit 9s --rate 5", 0);
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_supervisor_excuses_an_exit_but_no_bad_access_and_doctor_suggests_it() {
+    let system = with_worker(TWO_STEPS).faults(&[&at_message(LOST, "worker sends `DONE`")]);
+    assert_has(&system.simulate(OPTIONS, 0), &["the rule `supervised` excused 1"]);
+    assert_eq!(count(&system, "n2", "up"), 2);
+    let system = system.replace("worker.sh", "exit 1", "kill -SEGV $$");
+    system.simulate(OPTIONS, 1);
+    let system =
+        system.replace("worker.sh", "kill -SEGV $$", "exit 1").replace("system.toml", "supervised = true,", "");
+    system.simulate(OPTIONS, 1);
+    assert_has(&system.run("doctor --system system.toml", 0), &["role worker: it exits without database"]);
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn doctor_suggests_a_dependency_and_bears_a_long_driver() {
+    let server = "node = { command = ['python3', '-m', 'http.server'], ready = 'tcp:8000' }\ntest.nodes = 1";
+    let said = machine(server, &[("serial_driver_a", "sleep 3")]).run("doctor --system system.toml", 0);
+    assert_has(&said, &["`dependency = true`", "ok deterministic"]);
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_dependency_keeps_its_files_and_a_worker_is_left_waiting() {
+    let scripts =
+        [("singleton_driver_a", "connect; ask ADD"), ("eventually_a", "connect; ask COUNT ADD; [ $REPLY = 1 ]")];
+    let worker = "until connect; do sleep 0.1; done; echo up; ask WAIT; read -r <&3";
+    let system = application(WORKER, &scripts, worker).faults(&[POWER]);
+    system.simulate(OPTIONS, 0);
+    let system = system.replace("system.toml", "dependency = true,", "");
+    system.simulate(OPTIONS, 1);
+    assert_has(
+        &system.run("explain", 0),
+        &["`bash` on n2 (worker) had waited in read", "which that side no longer had"],
+    );
+    assert_has(&with_driver("").simulate("--nemesis disk", 254), &["each role is a dependency"]);
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_role_limits_upgrades_and_is_cut_off_from_its_dependency() {
+    let system = with_worker(TWO_STEPS).replace("system.toml", "supervised", "count = 2, supervised");
+    system.simulate("--nemesis partition --role worker --time-limit 9s --rate 5", 0);
+    let system = system.file("new.sh", "echo up; exec sleep 99");
+    system.simulate("--nemesis upgrade --role worker --upgrade-to worker.sh=./new.sh --time-limit 9s --rate 5", 0);
+    assert_eq!(system.results()["faults"][0]["nodes"], serde_json::json!(["n2", "n3"]));
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_hang_counts_only_if_the_driver_ends_without_faults() {
+    let fault = at_message(LOST, "n1 answers `ADD`");
+    let system = with_driver("trap '' PIPE; connect; until ask ADD; do sleep 1; done").faults(&[&fault]);
+    assert_has(&system.simulate(OPTIONS, 3), &["serial_driver_a hangs after the faults"]);
+    let endless = with_driver("connect; while ask ADD; do sleep 0.5; done").faults(&[&fault]);
+    assert_has(&endless.simulate(OPTIONS, 0), &["serial_driver_a was stopped"]);
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_reused_client_shows_the_state_that_an_error_has_left() {
+    let client = r#"import json, sys
+for number, line in enumerate(sys.stdin):
+    ask = json.loads(line)["body"]
+    answer = {"type": ask["type"] + "_ok", "echo": ask.get("echo") if number < 5 else "stale"}
+    answer = {"type": "error", "code": 13} if number == 5 else answer
+    print(json.dumps({"body": {**answer, "in_reply_to": ask["msg_id"]}}), flush=True)"#;
+    let file = format!("{DATABASE}client = {{ command = ['python3', '-S', 'client.py'], operations = ['echo'] }}");
+    let system = with_driver("").file("system.toml", &file).file("client.py", client);
+    let options = "--workload echo --nemesis none --time-limit 2s --rate 10 --concurrency 1";
+    system.simulate(options, 0);
+    system.replace("system.toml", "operations", "reuse = true, operations").simulate(options, 1);
+}
