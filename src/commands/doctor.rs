@@ -87,7 +87,7 @@ fn system(
                 Box::pin(doctor::examine(&test, system.clone(), promise::workload(&test), &run, &print, &is_wrong))
                     .await;
             }
-            if !deterministic && !is_wrong.get() {
+            if !deterministic {
                 let carry_out = async |test, faults| Program { shows_tests: false }.run(test, faults, stop).await.ok();
                 doctor::advice(&test, &*system, &run, carry_out).await.iter().for_each(|line| print(line));
             }

@@ -291,7 +291,7 @@ serve(on_disk())";
     let system =
         |pattern| SmallSystem::new(server).node("fail_over = '2s'").tables(&format!("[logs]\nstops = ['{pattern}']"));
     let said = system("lease * exiting").simulate("--nemesis none --time-limit 6s", 0);
-    assert!(said.contains("as it had announced"), "{said}");
+    assert!(said.contains("as its system file allows"), "{said}");
     system("disk * exiting").simulate("--nemesis none --time-limit 3s --recovery 1s", 1);
 }
 

@@ -9,10 +9,12 @@ use super::{
 use crate::{
     checker::{Record, Rounds},
     client::ReadConsistency,
-    cluster::Cluster,
+    cluster::{Cluster, end::NodeEnd},
     future::join_all,
     history::{Invocation, ProcessId},
+    mask::plain,
     span::Span,
+    verdict::Rule,
     world::{ProcessState, WorldError},
 };
 use std::{
@@ -23,6 +25,8 @@ use std::{
 };
 use tokio::{sync::watch, task::spawn_blocking, time::timeout};
 
+/// A supervised node has recovered when it has not failed for this time.
+const STEADY: Duration = Duration::from_secs(5);
 /// The number of keys that a sentence lists.
 const KEYS_MAX: usize = 3;
 /// The pause before a further round of final reads. It doubles each time, because each round starts new clients.
@@ -47,14 +51,33 @@ pub(super) async fn await_nodes(cluster: &Cluster, nodes: &[String], healing: In
     // A node may have been started only now. And one slow answer must not count as none.
     let left = (limit + 2 * cluster.start_time()).saturating_sub(healing.elapsed()).max(3 * cluster.status_timeout());
     let missing = nodes.iter().filter(|node| !cluster.has_damaged_data(node)).map(|node| async move {
-        let why = match cluster.wait_answering(node, left).await.err()? {
-            WorldError::NotAnswering { error, .. } | WorldError::NotReady { error, .. } => error.to_string(),
-            _ => format!("it is {}", cluster.state(node)),
+        let why = match cluster.wait_answering(node, left).await {
+            Ok(_) => await_steady(cluster, node, left).await.err()?,
+            Err(WorldError::NotAnswering { error, .. } | WorldError::NotReady { error, .. }) => error.to_string(),
+            Err(_) => format!("it is {}", cluster.state(node)),
         };
         let option = if cluster.test().conventions().has_recovery_option { " (--recovery)" } else { "" };
         Some(format!("node {node} did not come back within {} after the faults{option}: {why}", Span(limit)))
     });
     join_all(missing).await.into_iter().flatten().collect()
+}
+
+/// Waits until a supervised node has stopped failing. One that gets ready between its exits would otherwise pass for recovered.
+async fn await_steady(cluster: &Cluster, node: &str, limit: Duration) -> Result<(), String> {
+    let deadline = cluster.now() + limit;
+    let is_failure = |end: &NodeEnd| {
+        end.node == node && end.facts.excuse() == Some(Rule::Supervised) && end.status.is_some_and(|it| !it.success())
+    };
+    while let Some(last) =
+        cluster.node_ends().into_iter().rfind(is_failure).filter(|it| it.noticed + STEADY > cluster.now())
+    {
+        if last.noticed > deadline {
+            let said = last.last_output.lines().rfind(|line| !line.trim().is_empty()).unwrap_or_default();
+            return Err(format!("it keeps failing, and its last line was `{}`", plain(said)));
+        }
+        cluster.sleep_until(last.noticed + STEADY).await;
+    }
+    Ok(())
 }
 
 /// Runs the final reads at the homes of these clients, with the processes from `first` on. Further rounds follow as long

@@ -48,7 +48,7 @@ pub(super) fn weigh(cluster: &Cluster, facts: &mut Facts) {
 /// Saves the operations around the restarts and the disk errors of each node, and the promises between them.
 pub(super) fn save_file_operations(cluster: &Cluster, run: &RunDir, epoch: u64) -> io::Result<()> {
     let mut has_operations = false;
-    for node in cluster.nodes() {
+    for node in cluster.nodes().iter().filter(|node| !cluster.is_dependency(node)) {
         if let Some(record) = cluster.disk(node).map(|disk| disk.record()).filter(|it| *it != Default::default()) {
             fs::write(run.node_files(node), serde_json::to_vec(&record)?)?;
             has_operations = true;

@@ -90,10 +90,10 @@ pub(super) fn forgetful(coverage: &[Situation]) -> Option<String> {
     })
 }
 
-/// Returns a warning if nodes have stopped after they announced it.
+/// Returns a warning if nodes have stopped after they announced it, or under a supervisor.
 pub(super) fn announced(stops: &[(String, u64, u64)]) -> Option<String> {
     let ((node, time, _), count) = (stops.first()?, stops.len());
-    Some(format!("{node} stopped at {:.1} s, as it had announced (intended stops: {count})", *time as f64 / 1e9))
+    Some(format!("{node} stopped at {:.1} s, as its system file allows (such stops: {count})", *time as f64 / 1e9))
 }
 
 #[cfg(test)]

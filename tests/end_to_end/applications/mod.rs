@@ -124,6 +124,14 @@ fn a_supervisor_excuses_an_exit_but_no_bad_access_and_doctor_suggests_it() {
 
 #[test]
 #[ignore = "needs a sandbox and Python"]
+fn a_supervised_worker_may_end_all_the_time_but_not_fail_all_the_time() {
+    let options = "--nemesis none --time-limit 3s --rate 5";
+    with_worker("echo up; sleep 0.3").simulate(options, 0);
+    assert_has(&with_worker("echo up; sleep 0.3; exit 1").simulate(options, 3), &["it keeps failing"]);
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
 fn doctor_suggests_a_dependency_and_bears_a_long_driver() {
     let server = "node = { command = ['python3', '-m', 'http.server'], ready = 'tcp:8000' }\ntest.nodes = 1";
     let said = machine(server, &[("serial_driver_a", "sleep 3")]).run("doctor --system system.toml", 0);

@@ -20,10 +20,12 @@ fn only_expected_errors_pass() {
     for (when_down, code, text) in [
         ("echo Refused; exit 1", 0, "the rule `expected` excused"),
         ("echo Refused; kill -ABRT $$", 1, "SIGABRT"),
-        ("echo FAIL sum; echo Refused; exit 1", 1, "FAIL sum"),
+        ("echo FAIL sum; echo Refused; exit 1", 1, "an unexpected error: FAIL sum"),
         ("report $(failed one Refused; failed three Refused); exit 1", 0, "1 of 3 tests never passed: three"),
         ("report $(failed one Refused; failed two 'got 3'); exit 1", 1, "serial_driver_a failed: two: got 3"),
         ("report $(failed two 'got 3')", 1, "two: got 3"),
+        ("report $(failed one Refused); echo AssertionError: later; exit 1", 1, "AssertionError: later"),
+        ("report $(failed one Refused); exit 7", 1, "exit status: 7"),
         ("report; echo no tests; exit 5", 1, "no tests"),
         ("report '<testcase'", 2, "the JUnit file of serial_driver_a cannot be read"),
     ] {

@@ -23,11 +23,23 @@ pub(super) fn in_output(output: &str, last_words: &[String]) -> Vec<String> {
     assertions(output).chain(failed).chain([cause]).collect()
 }
 
+/// Returns the errors that a command has had besides those of its tests. A test runner ends with a summary, and with no report
+/// of an exception.
+pub(super) fn beside_tests(output: &str, last_words: &[String]) -> Vec<String> {
+    let is_last = |report: &Report| crash::spoken(&last_words[report.end..]).all(|line| continues_error(line));
+    assertions(output).chain(Report::fatal(last_words).filter(is_last).map(|report| report.message)).collect()
+}
+
 pub(super) fn of_test(Failure { kind, message, text }: &Failure) -> Vec<String> {
     let message = message.trim().lines().next().unwrap_or_default();
     let lines = || text.lines().filter(|line| !line.trim().is_empty());
     let depth = |line: &str| line.len() - line.trim_start().len();
     let mut errors = match lines().next() {
+        // The last marked lines have the exception, after those that have caused it.
+        _ if message == "collection failure" => {
+            let last = lines().rev().skip_while(|line| marked(line).is_none()).map_while(marked).last();
+            vec![plain(last.unwrap_or(message))]
+        }
         // Some tools have the same message for all failures. Their text has the errors, with indented details.
         Some(first) if ["", "failed"].contains(&message.to_lowercase().as_str()) => {
             lines().filter(|line| depth(line) <= depth(first)).map(|line| plain(line.trim())).collect()
@@ -39,15 +51,21 @@ pub(super) fn of_test(Failure { kind, message, text }: &Failure) -> Vec<String> 
     errors
 }
 
-/// Node.js ends a report with the fields of its error and with its version.
+/// Node.js ends a report with a second stack, the fields of its error and its version.
 fn continues_error(line: &str) -> bool {
-    line.starts_with(char::is_whitespace) || line == "}" || line.starts_with("Node.js v")
+    line.starts_with(char::is_whitespace)
+        || line == "}"
+        || ["Node.js v", "Emitted 'error' event"].iter().any(|it| line.starts_with(it))
+}
+
+/// pytest marks the lines of an error, and leaves out the name of a failed assertion there.
+fn marked(line: &str) -> Option<&str> {
+    line.strip_prefix("E ").map(str::trim_start)
 }
 
 fn assertions(text: &str) -> impl Iterator<Item = String> {
     text.lines().map(plain).filter_map(|line| {
-        // pytest marks the lines of an error, and leaves out the name of this one.
-        let marked = line.strip_prefix("E ").map(str::trim_start);
+        let marked = marked(&line);
         let error = marked.unwrap_or(&line);
         let is_failed = ASSERTIONS.iter().any(|start| error.starts_with(start))
             || marked.is_some_and(|it| it.starts_with("assert "));
@@ -80,6 +98,7 @@ mod tests {
             of_test(&Failure { kind: String::new(), message: message.to_owned(), text: text.to_owned() })
         };
         assert_eq!(errors("KeyError: 1\n refused", "    except Refused:\n    assert a"), ["KeyError: 1"]);
+        assert_eq!(errors("collection failure", "E  First\n  f()\nE  Refused\nE   detail"), ["Refused"]);
         assert_eq!(errors("Refused", "E    assert 1 == 2\nE    Refused"), ["Refused", "assert 1 == 2"]);
         assert_eq!(
             errors("Failed", "  a.go:1: refused\n    detail\n  a.go:2: got 3"),

@@ -105,7 +105,7 @@ fn accuse_test(operation: &Operation, faults: &[Fault], test: &FailedTest) -> (V
     let said = format!("{}: {}", test.name, test.error);
     let violation = Violation {
         property: format!("{}{command}", Commands::PROPERTY),
-        summary: format!("{command} failed in {said}"),
+        summary: format!("{command} failed: {said}"),
         explanation: [Fault::around(faults, operation.call_time..=end)].into_iter().chain(test.lines.clone()).collect(),
         time: Some(end),
         witness: Witness::None,

@@ -186,7 +186,7 @@ impl Started<'_> {
         });
         let (text, lines) = self.take_output(status)?;
         let mut finished = self.finished(status, cut.filter(|_| is_killed(status)), &text, lines.clone());
-        self.judge_tests(&mut finished, &text, &lines);
+        self.judge_tests(&mut finished, status, &text, &lines);
         let success = if status.success() { "ok" } else { "only expected errors" };
         self.keep_output(&text, finished.completion.outcome, finished.completion.error.as_deref().unwrap_or(success))?;
         match self.group.exists() {

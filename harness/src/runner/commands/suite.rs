@@ -16,12 +16,17 @@ use crate::{
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
+    process::ExitStatus,
     time::Duration,
 };
 
 /// The number of tests that a remark names, and of lines that are kept of the text of a failure.
 const NAMES_MAX: usize = 3;
 const LINES_MAX: usize = 40;
+
+/// The exit codes with which test runners report failed tests: most have 1, pytest and PHPUnit also 2, CTest 8, and those of Rust
+/// 100 and 101. Mocha has their number.
+const RUNNER_CODES: [i32; 5] = [1, 2, 8, 100, 101];
 
 /// The results of all starts of all commands.
 #[derive(Default)]
@@ -69,7 +74,7 @@ impl TestCase {
 
 impl Started<'_> {
     /// Revises the result of a command by its tests and its errors. One that another rule excuses stays as it is.
-    pub(super) fn judge_tests(&self, finished: &mut Finished, output: &str, last_words: &[String]) {
+    pub(super) fn judge_tests(&self, finished: &mut Finished, status: ExitStatus, output: &str, last_words: &[String]) {
         let tests = junit::take(&self.junit);
         if finished.completion.outcome == Outcome::Info {
             return;
@@ -87,14 +92,31 @@ impl Started<'_> {
         if !failed_tests.is_empty() {
             return finished.fail_for(failed_tests);
         }
-        // A suite that has failed tests gives their errors in its file, and only counts them in its last line.
-        let is_explained = tests.iter().any(|test| !test.failures.is_empty());
-        if has_failed && (is_explained || errors::in_output(output, last_words).iter().all(|it| self.expects(it))) {
-            finished.excuse();
+        if has_failed {
+            let failures = tests.iter().filter(|test| !test.failures.is_empty()).count();
+            let is_of_runner = |code| RUNNER_CODES.contains(&code) || code as usize == failures;
+            let errors = match failures > 0 && status.code().is_some_and(is_of_runner) {
+                true => errors::beside_tests(output, last_words),
+                false => errors::in_output(output, last_words),
+            };
+            self.judge_errors(finished, errors, last_words);
         }
         if finished.completion.outcome == Outcome::Ok {
             let has_passed = if tests.is_empty() { !has_failed } else { tests.iter().any(TestCase::has_passed) };
             *suites.commands.entry(self.name.clone()).or_default() |= has_passed;
+        }
+    }
+
+    fn judge_errors(&self, finished: &mut Finished, errors: Vec<String>, last_words: &[String]) {
+        let Some(error) = errors.into_iter().find(|error| !self.expects(error)) else { return finished.excuse() };
+        // The verdict might quote the expected error otherwise.
+        let has_exited = finished.failure.as_ref().is_some_and(|(_, facts)| facts.manner == Manner::Exit);
+        if has_exited && last_words.iter().any(|line| self.expects(line)) {
+            finished.fail_for(vec![FailedTest {
+                name: "an unexpected error".to_owned(),
+                error,
+                lines: last_words.to_vec(),
+            }]);
         }
     }
 

@@ -29,7 +29,7 @@ use std::time::Duration;
 /// time in proportion to its weight, as long as it has trials.
 pub(super) const SOURCES: &[Entry] = &[
     Entry::of::<crash_states::CrashStates>("crash-states", 1, 8, 1),
-    Entry::of::<breadth::Breadth>("breadth", 4, 1, 1),
+    Entry::of::<breadth::Breadth>("breadth", 4, 1, 2),
     Entry::of::<crash_points::CrashPoints>("crash-points", 1, 6, 1),
     Entry::of::<crash_loops::CrashLoops>("crash-loops", 8, 1, 1),
     Entry::of::<catch_ups::CatchUps>("catch-ups", 4, 1, 1),

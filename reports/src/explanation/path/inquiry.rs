@@ -19,7 +19,7 @@ use crate::{
 use harness::{
     checker::Violation,
     exit::Exit,
-    history::{Fault, Outcome},
+    history::Fault,
     nemesis::sent_at,
     source_lines,
     store::{RunDir, read_json, replace_json},
@@ -237,7 +237,7 @@ impl Inquiry {
 
 /// A single node gets messages if the commands run beside it.
 fn has_messages(run: &Run) -> bool {
-    !run.is_one_machine() || run.operations.iter().any(|it| it.outcome == Outcome::Fail && it.node.is_none())
+    !run.is_one_machine() || run.operations.iter().any(|it| it.end_time.is_some() && it.node.is_none())
 }
 
 fn is_start_of_tls(bytes: &[u8]) -> bool {
