@@ -23,7 +23,8 @@ pub const CLOCKS: &[(&CStr, libc::c_long)] = &[
 #[cfg(not(target_arch = "x86_64"))]
 pub const CLOCKS: &[(&CStr, libc::c_long)] = &[];
 
-/// New code for an offset in the vDSO.
+/// New code for an offset in the vDSO, or in another file.
+#[derive(Clone)]
 pub struct Patch {
     pub offset: u64,
     pub code: Vec<u8>,

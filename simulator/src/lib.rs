@@ -9,7 +9,8 @@
 //! | `kernel` | the threads, processes, files and timers of a simulation, and the loop that runs them |
 //! | `calls` | serves system calls, a family in each file |
 //! | `net` | TCP and UDP, as pure functions of calls, packets and time |
-//! | `linux` | ptrace, seccomp and the other interfaces of the real kernel; has the `unsafe` code |
+//! | `linux` | ptrace, seccomp and the other interfaces of the real kernel |
+//! | `cpu` | all that depends on the processor; only this module and `linux` have `unsafe` code |
 //! | [`guest`] | lets a program inside connect hosts, change their clocks, watch their disks, and hold or preempt their threads |
 
 #![cfg_attr(not(target_arch = "x86_64"), allow(dead_code))]
@@ -18,6 +19,8 @@
 mod calls;
 mod change;
 mod clock;
+#[cfg(target_arch = "x86_64")]
+mod cpu;
 mod fingerprint;
 pub mod guest;
 mod input;

@@ -19,7 +19,7 @@ use super::{
 };
 use crate::{
     kernel::{Descriptor, FileId, Kernel, Kind, Progress, Question, Reply, Stop},
-    linux::{Buffers, Pointer, Tid, aio::*, descriptor},
+    linux::{Buffers, Pointer, Tid, aio::*, descriptor, page_bytes},
 };
 use nix::{errno::Errno, libc::*};
 use std::{
@@ -28,9 +28,6 @@ use std::{
     os::unix::fs::FileExt,
 };
 
-pub const SYS_io_pgetevents: i64 = 333;
-
-const PAGE_BYTES: usize = 4096;
 /// The default of `fs.aio-max-nr`.
 const EVENTS_MAX: u32 = 65536;
 /// Linux gives a context room for twice the events that were asked for, and for at least so many.
@@ -78,7 +75,7 @@ impl Kernel {
         if events > EVENTS_MAX {
             return error(EAGAIN);
         }
-        let page = registers![0, PAGE_BYTES, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0];
+        let page = registers![0, page_bytes(), PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0];
         let id = ContextId { pid: self.thread().pid, address: self.execute(SYS_mmap, page)? as u64 };
         self.memory.write(result, &id.address)?;
         self.remove_context(id);
@@ -95,7 +92,7 @@ impl Kernel {
             return Err(Stop::Park);
         }
         self.remove_context(id);
-        self.execute(SYS_munmap, registers![address, PAGE_BYTES])
+        self.execute(SYS_munmap, registers![address, page_bytes()])
     }
 
     /// Linux cannot cancel a request for a file either.

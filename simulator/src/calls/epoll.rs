@@ -59,6 +59,14 @@ impl Epoll {
     }
 }
 
+/// On some processors, an event has padding, which must be the same in each run.
+fn encode(event: &epoll_event) -> [u8; size_of::<epoll_event>()] {
+    let mut bytes = [0; _];
+    bytes[..size_of::<u32>()].copy_from_slice(&event.events.to_ne_bytes());
+    bytes[std::mem::offset_of!(epoll_event, u64)..].copy_from_slice(&event.u64.to_ne_bytes());
+    bytes
+}
+
 impl Kernel {
     /// Serves epoll_create1(2), too.
     pub(super) fn sys_epoll_create(&mut self) -> Reply {
@@ -195,7 +203,7 @@ impl Kernel {
             self.await_file(id, POLLIN);
             return self.wait_with_mask(mask).map(|()| 0);
         }
-        self.memory.write_array(array, &events)?;
+        self.memory.write_array(array.cast(), &Vec::from_iter(events.iter().map(encode)))?;
         self.progress(events.len())
     }
 

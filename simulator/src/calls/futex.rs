@@ -4,7 +4,7 @@ use super::{argument::Argument, error, map::maps, timeout::Timeout};
 use crate::{
     Clock,
     kernel::{Inode, Kernel, Reply, Restart, Stop},
-    linux::{Memory, Pointer, Tid},
+    linux::{Memory, Pointer, Tid, page_bytes},
 };
 use nix::libc::*;
 use std::cell::OnceCell;
@@ -18,7 +18,6 @@ pub struct Waiter {
 }
 
 /// Memory is shared in whole pages.
-const PAGE_BYTES: u64 = 4096;
 const ALL_BITS: u32 = FUTEX_BITSET_MATCH_ANY as u32;
 
 struct Word {
@@ -43,7 +42,7 @@ impl Word {
         if self.pid == other.pid && difference == 0 {
             return true;
         }
-        let may_be_same = self.may_be_shared && other.may_be_shared && difference.is_multiple_of(PAGE_BYTES);
+        let may_be_same = self.may_be_shared && other.may_be_shared && difference.is_multiple_of(page_bytes());
         may_be_same && other.origin().is_some() && self.origin() == other.origin()
     }
 }

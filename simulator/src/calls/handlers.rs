@@ -1,8 +1,10 @@
 //! The calls that the simulator serves, each with its handler.
 
-use super::{aio::SYS_io_pgetevents, argument::Handler, table::Calls};
-use crate::kernel::{Kernel, Reply};
-use nix::libc::*;
+use super::{argument::Handler, table::Calls};
+use crate::{
+    cpu::libc::*,
+    kernel::{Kernel, Reply},
+};
 
 macro_rules! handlers {
     ($($($call:ident)|+ => $handler:ident,)*) => {

@@ -5,7 +5,7 @@ use crate::{
     Clock, MEMORY_BYTES_MAX,
     clock::{MICROSECOND, MILLISECOND, SECOND},
     kernel::{Kernel, Reply, machine::PROCESSORS},
-    linux::{Buffers, Plain, Pointer, Tid, field},
+    linux::{Buffers, Plain, Pointer, Tid, field, page_bytes},
 };
 use nix::libc::*;
 use rand::RngExt;
@@ -23,7 +23,6 @@ pub const VERSION: &str = "#1 SMP";
 pub const DOMAIN_NAME: &str = "(none)";
 /// The most that one call of getrandom(2) returns.
 const RANDOM_BYTES_MAX: usize = 32 << 20;
-const PAGE_BYTES: usize = 4096;
 /// The ID that Linux shows for a group that the user namespace lacks.
 const UNMAPPED_GROUP: gid_t = 65534;
 
@@ -127,7 +126,7 @@ impl Kernel {
     /// All pages seem to be in memory.
     pub(super) fn sys_mincore(&mut self, _: Pointer<u8>, length: usize, pages: Pointer<u8>) -> Reply {
         self.perform()?;
-        self.memory.write_array(pages, &vec![1; length.div_ceil(PAGE_BYTES)])?;
+        self.memory.write_array(pages, &vec![1; length.div_ceil(page_bytes() as usize)])?;
         Ok(0)
     }
 

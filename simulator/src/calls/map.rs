@@ -7,7 +7,7 @@ use crate::{
     Change,
     clock::SECOND,
     kernel::{Alarm, Descriptor, Inode, Kernel, Kind, Reply, Stop},
-    linux::{Pointer, Tid, descriptor},
+    linux::{Pointer, Tid, descriptor, page_bytes},
 };
 use bytes::Bytes;
 use nix::{
@@ -29,7 +29,6 @@ flags! { pub struct MapFlags: i32 { MAP_ANONYMOUS } }
 flags! { pub struct MsFlags: i32 { MS_SYNC } }
 
 pub const WHOLE: Range<u64> = 0..u64::MAX;
-const PAGE_BYTES: usize = 4096;
 /// How often writes are reported without a sync, so that the watcher knows their age.
 const WRITE_BACK_INTERVAL: i64 = 5 * SECOND;
 /// After new files of this size were mapped, the unmapped ones are closed. A small file counts as a larger one, because it
@@ -39,7 +38,7 @@ const FILE_BYTES_MIN: u64 = NEWLY_MAPPED_BYTES_MAX / 32;
 
 /// Returns the pages that a range of bytes touches.
 pub fn whole_pages(range: &Range<u64>) -> Range<u64> {
-    let page = PAGE_BYTES as u64;
+    let page = page_bytes();
     range.start / page * page..range.end.next_multiple_of(page)
 }
 
@@ -85,14 +84,15 @@ impl MappedFile {
 
     /// Updates the copy after a call has changed the file.
     pub fn follow(&mut self, change: &Change) {
+        let page_bytes = page_bytes() as usize;
         match (change, &mut self.known) {
             (Change::Write { offset, bytes, .. }, Some(known)) => {
                 let mut offset = *offset;
                 let mut rest = &bytes[..];
                 while !rest.is_empty() {
-                    let start = offset as usize % PAGE_BYTES;
-                    let (part, later) = rest.split_at(rest.len().min(PAGE_BYTES - start));
-                    let page = known.entry(offset - start as u64).or_insert_with(|| vec![0; PAGE_BYTES]);
+                    let start = offset as usize % page_bytes;
+                    let (part, later) = rest.split_at(rest.len().min(page_bytes - start));
+                    let page = known.entry(offset - start as u64).or_insert_with(|| vec![0; page_bytes]);
                     page[start..][..part.len()].copy_from_slice(part);
                     offset += part.len() as u64;
                     rest = later;
@@ -110,16 +110,18 @@ impl MappedFile {
     /// Returns the pages in a range that differ from the copy, each with its offset, and updates the copy.
     fn take_writes(&mut self, range: Range<u64>) -> Vec<(u64, Bytes)> {
         let Some(known) = &mut self.known else { return Vec::new() };
+        let page_bytes = page_bytes() as usize;
+        let zeros = vec![0; page_bytes];
         let mut writes = Vec::new();
-        let mut block = vec![0; 32 * PAGE_BYTES];
+        let mut block = vec![0; 32 * page_bytes];
         let mut next = range.start as i64;
         while let Ok(start) = lseek(&self.file, next, Whence::SeekData)
             && range.contains(&(start as u64))
             && let Ok(count @ 1..) = self.file.read_at(&mut block, start as u64)
         {
-            for (offset, page) in (start as u64..range.end).step_by(PAGE_BYTES).zip(block[..count].chunks(PAGE_BYTES)) {
-                if !known.get(&offset).map_or(&[0; PAGE_BYTES][..], Vec::as_slice).starts_with(page) {
-                    known.entry(offset).or_insert_with(|| vec![0; PAGE_BYTES])[..page.len()].copy_from_slice(page);
+            for (offset, page) in (start as u64..range.end).step_by(page_bytes).zip(block[..count].chunks(page_bytes)) {
+                if !known.get(&offset).unwrap_or(&zeros).starts_with(page) {
+                    known.entry(offset).or_insert_with(|| vec![0; page_bytes])[..page.len()].copy_from_slice(page);
                     writes.push((offset, Bytes::copy_from_slice(page)));
                 }
             }

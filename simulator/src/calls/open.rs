@@ -62,7 +62,7 @@ impl Kernel {
             && let Some(text) = self.made_up_file(at.directory, path, flags.contains(OFlag::O_DIRECTORY))?
         {
             fs::write(MADE_UP, text)?;
-            let reply = self.execute(SYS_open, registers![self.lend_path(MADE_UP.as_bytes())?, flags]);
+            let reply = self.execute(SYS_openat, registers![AT_FDCWD, self.lend_path(MADE_UP.as_bytes())?, flags]);
             fs::remove_file(MADE_UP)?;
             return reply;
         }

@@ -9,10 +9,11 @@
 use crate::{
     IO_URING,
     clock::{MILLISECOND, SECOND},
+    cpu::libc::*,
     kernel::{Call, Descriptor, Inode, Kernel, Kind},
     linux::Tid,
 };
-use nix::{libc::*, sys::stat::stat};
+use nix::sys::stat::stat;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// No program takes so long, in ns, or so many calls besides writes, to report an error and end.

@@ -2,10 +2,10 @@
 
 use super::{error, handlers::SERVED};
 use crate::{
+    cpu::libc::*,
     kernel::{Reply, Stop},
     linux::process::Unseen,
 };
-use nix::libc::*;
 
 pub type Calls = &'static [(i64, &'static str)];
 

@@ -1,7 +1,6 @@
 //! Notes the paths that programs ask for, so that a caller can take all files that a run needs to another machine.
 
-use crate::{kernel::Kernel, linux::Pointer};
-use nix::libc::*;
+use crate::{cpu::libc::*, kernel::Kernel, linux::Pointer};
 use std::{ffi::OsString, fs, os::unix::ffi::OsStringExt, path::PathBuf};
 
 impl Kernel {

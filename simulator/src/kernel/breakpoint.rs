@@ -1,6 +1,6 @@
 //! Breakpoints in the code of the system, for pauses and for coverage.
 //!
-//! A breakpoint is an `int3` in the memory of one process, and its first hit removes it, except at a spin lock. The hit itself
+//! A breakpoint is a trap in the memory of one process, and its first hit removes it, except at a spin lock. The hit itself
 //! takes no virtual time and leaves no trace. Each user keeps its own list of the places that it awaits, and ignores all other
 //! hits. So users cannot disturb each other, and none has to remove its breakpoints.
 
@@ -11,14 +11,11 @@ use super::{
 };
 use crate::{
     CodePlace, Functions, Observations, Probes, Runtime,
+    cpu::{self, BREAKPOINT},
     guest::Places,
-    linux::{
-        Event, Pointer, Tid,
-        instructions::{self, INT3},
-        rdrand,
-    },
+    linux::{Event, PAGE_BYTES_MIN, Pointer, Tid, elf},
 };
-use nix::libc::{SI_KERNEL, SIGTRAP};
+use nix::libc::SIGTRAP;
 use rustc_hash::FxHashSet;
 use std::{
     cell::OnceCell,
@@ -31,7 +28,6 @@ use std::{
     time::Instant,
 };
 
-const PAGE_BYTES: u64 = 4096;
 /// So many aligned bytes are compared with the file before a single breakpoint is set.
 const COMPARED_BYTES: u64 = 16;
 
@@ -48,7 +44,7 @@ pub struct OwnFile {
     pub name: String,
     pub bytes: Vec<u8>,
     pub functions: Functions,
-    /// The offsets that have had a breakpoint. An `int3` at any other one belongs to the program.
+    /// The offsets that have had a breakpoint. A trap at any other one belongs to the program.
     used: FxHashSet<u64>,
     hints: OnceCell<Vec<u64>>,
 }
@@ -72,7 +68,7 @@ pub struct ProcessCode {
     pub is_stale: bool,
     /// Whether it has a shared map that it can write to.
     pub has_shared_memory: bool,
-    /// The address of an instruction `syscall`.
+    /// The address of an instruction that makes a call.
     pub call_instruction: u64,
     pub trap_action: Action,
 }
@@ -88,12 +84,17 @@ impl Breakpoints {
 }
 
 impl OwnFile {
+    /// Returns the bytes that a breakpoint replaces.
+    fn code_at(&self, offset: u64) -> [u8; BREAKPOINT.len()] {
+        *self.bytes[offset as usize..].first_chunk().expect("a place has a whole instruction")
+    }
+
     pub fn entries(&self) -> impl Iterator<Item = u64> {
-        self.functions.iter().flat_map(|function| instructions::places(&self.bytes, function, Places::Functions))
+        self.functions.iter().flat_map(|function| cpu::places(&self.bytes, function, Places::Functions))
     }
 
     pub fn spin_hints(&self) -> &[u64] {
-        self.hints.get_or_init(|| instructions::spin_hints(&self.bytes, &self.functions))
+        self.hints.get_or_init(|| cpu::spin_hints(&self.bytes, &self.functions))
     }
 
     pub fn is_entry(&self, offset: u64) -> bool {
@@ -143,7 +144,7 @@ impl Kernel {
         let (mut file, path) = mapping.open(self.current).ok_or("it cannot be opened")?;
         let mut bytes = Vec::new();
         file.read_to_end(&mut bytes).map_err(|error| error.to_string())?;
-        if rdrand::tests_itself(&bytes) {
+        if elf::tests_itself(&bytes) {
             return Err("it checks that its code is unchanged".to_owned());
         }
         let functions = (reader.functions)(&bytes)?;
@@ -189,15 +190,17 @@ impl Kernel {
         file.used.extend(offsets);
         let write_all = || {
             let memory = File::options().read(true).write(true).open(format!("/proc/{}/mem", self.current))?;
-            let mut page = [0; PAGE_BYTES as usize];
-            for offsets in offsets.chunk_by(|one, next| one / PAGE_BYTES == next / PAGE_BYTES) {
-                let Some(address) = text.mapping.address_of(offsets[0] / PAGE_BYTES * PAGE_BYTES) else { continue };
+            let mut page = [0; PAGE_BYTES_MIN as usize];
+            for offsets in offsets.chunk_by(|one, next| one / PAGE_BYTES_MIN == next / PAGE_BYTES_MIN) {
+                let Some(address) = text.mapping.address_of(offsets[0] / PAGE_BYTES_MIN * PAGE_BYTES_MIN) else {
+                    continue;
+                };
                 memory.read_exact_at(&mut page, address)?;
                 for offset in offsets {
-                    let byte = &mut page[(offset % PAGE_BYTES) as usize];
+                    let code = &mut page[(offset % PAGE_BYTES_MIN) as usize..][..BREAKPOINT.len()];
                     // The program or the simulator may have changed the instruction.
-                    if *byte == file.bytes[*offset as usize] {
-                        *byte = INT3;
+                    if *code == file.code_at(*offset) {
+                        code.copy_from_slice(&BREAKPOINT);
                     }
                 }
                 memory.write_all_at(&page, address)?;
@@ -225,15 +228,19 @@ impl Kernel {
         let present: Vec<u8> =
             self.memory.read_array(Pointer::new(address - distance), COMPARED_BYTES as usize).ok()?;
         let original = &self.breakpoints.file(place.file).bytes[(place.offset - distance) as usize..];
-        let is_same = present.iter().zip(original).all(|(present, original)| [INT3, *original].contains(present));
-        is_same.then(|| self.thread().tracee.replace_code(address, INT3))?.map(drop)
+        let mut pairs = present.as_chunks().0.iter().zip(original.as_chunks().0);
+        let is_same = pairs.all(|(present, original)| [BREAKPOINT, *original].contains(present));
+        is_same.then(|| self.thread().tracee.replace_code(address, BREAKPOINT))?.map(drop)
     }
 
     /// Replaces the breakpoints in bytes of a process, which begin at this address, with the original code.
     pub(super) fn hide_breakpoints(&self, pid: Tid, start: u64, bytes: &mut [u8]) {
-        for (address, byte) in (start..).zip(bytes).filter(|(_, byte)| **byte == INT3) {
-            if let Some(place) = self.breakpoint_place(pid, address) {
-                *byte = self.breakpoints.file(place.file).bytes[place.offset as usize];
+        for (address, byte) in (start..).zip(bytes) {
+            let distance = address % BREAKPOINT.len() as u64;
+            if *byte == BREAKPOINT[distance as usize]
+                && let Some(place) = self.breakpoint_place(pid, address - distance)
+            {
+                *byte = self.breakpoints.file(place.file).code_at(place.offset)[distance as usize];
             }
         }
     }
@@ -241,23 +248,21 @@ impl Kernel {
     /// Removes the breakpoint that has caused an event, and tells its users. Returns whether there was one.
     pub(super) fn take_hit(&mut self, event: Event) -> bool {
         let start = Instant::now();
-        let tracee = &self.thread().tracee;
-        if event != Event::Signal(SIGTRAP) || tracee.signal().code != SI_KERNEL {
+        if event != Event::Signal(SIGTRAP) {
             return false;
         }
-        let mut registers = tracee.read_registers();
-        registers.rip -= 1;
-        let Some(place) = self.breakpoint_place(self.threads[&self.current].pid, registers.rip) else { return false };
+        let Some(address) = self.thread().tracee.hit() else { return false };
+        let Some(place) = self.breakpoint_place(self.threads[&self.current].pid, address) else { return false };
         self.restore_trap_signal();
-        if self.pass_hint(registers.rip, place) {
+        if self.pass_hint(address, place) {
             return true;
         }
         let file = self.breakpoints.file(place.file);
-        let original = file.bytes[place.offset as usize];
+        let original = file.code_at(place.offset);
         let is_entry = file.is_entry(place.offset);
         let tracee = &self.thread().tracee;
-        tracee.replace_code(registers.rip, original);
-        tracee.store(registers);
+        tracee.replace_code(address, original);
+        tracee.jump(address);
 
         let Observations { reached, coverage_cost, .. } = &mut self.breakpoints.so_far;
         if is_entry && reached.get_mut(&place.file).is_some_and(|reached| reached.insert(place.offset)) {
@@ -265,7 +270,7 @@ impl Kernel {
             *coverage_cost += 2 * start.elapsed();
         }
         self.note_passing(place, is_entry);
-        self.offer_pause(registers.rip, place);
+        self.offer_pause(address, place);
         true
     }
 }

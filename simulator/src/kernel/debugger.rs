@@ -7,14 +7,14 @@
 use super::{
     Kernel,
     remote::{Connection, Order, signal_for_gdb},
-    step,
 };
 use crate::{
     Debugging,
-    linux::{Event, Tid, instructions::INT3},
-};
-use nix::libc::{
-    SI_KERNEL, SIGINT, SIGTRAP, SYS_clone, SYS_exit, SYS_exit_group, SYS_fork, SYS_vfork, TRAP_BRKPT, TRAP_TRACE,
+    cpu::{
+        BREAKPOINT, SingleStep,
+        libc::{SIGINT, SIGTRAP, SYS_clone, SYS_exit, SYS_exit_group, SYS_fork, SYS_vfork},
+    },
+    linux::{Event, Tid},
 };
 use std::{collections::BTreeSet, io, os::unix::net::UnixListener, thread, time::Duration};
 
@@ -150,8 +150,8 @@ impl Kernel {
         loop {
             let (is_stepping, breakpoints) = self.wishes_of_gdb()?;
             let tracee = &self.thread().tracee;
-            let saves_flags = is_stepping && *signal == 0 && step::saves_flags(tracee);
-            let replace = |address| Some((address, tracee.replace_code(address, INT3)?));
+            let step = is_stepping.then(|| SingleStep::before(tracee, *signal));
+            let replace = |address| Some((address, tracee.replace_code(address, BREAKPOINT)?));
             let originals = Vec::from_iter(breakpoints.into_iter().filter_map(replace));
             let signal = std::mem::take(signal);
             if is_stepping {
@@ -164,22 +164,17 @@ impl Kernel {
                 return Some(event);
             }
             let tracee = &self.thread().tracee;
-            originals.iter().for_each(|(address, byte)| _ = tracee.replace_code(*address, *byte));
+            originals.iter().for_each(|(address, code)| _ = tracee.replace_code(*address, *code));
             if event != Event::Signal(SIGTRAP) {
                 return Some(event);
             }
 
-            let mut registers = tracee.read_registers();
-            registers.rip -= 1;
-            let reason = match tracee.signal().code {
-                SI_KERNEL if originals.iter().any(|(address, _)| *address == registers.rip) => {
-                    tracee.store(registers);
+            let reason = match tracee.hit() {
+                Some(hit) if originals.iter().any(|(address, _)| *address == hit) => {
+                    tracee.jump(hit);
                     "swbreak:;"
                 }
-                TRAP_TRACE | TRAP_BRKPT if is_stepping => {
-                    step::hide_trap_flag(tracee, saves_flags);
-                    ""
-                }
+                _ if step.is_some_and(|step| step.end(tracee)) => "",
                 _ => return Some(event),
             };
             self.restore_trap_signal();

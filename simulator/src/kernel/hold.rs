@@ -4,10 +4,10 @@
 use super::{Descriptor, Kernel, Kind, Scope};
 use crate::{
     calls::{self, argument::Argument},
+    cpu::libc::*,
     guest::Sort,
     linux::Tid,
 };
-use nix::libc::*;
 use std::{fs, net::SocketAddr};
 
 pub struct Hold {

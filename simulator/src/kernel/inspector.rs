@@ -5,7 +5,10 @@
 //! turns anyway, so attaching only has to keep a thread from getting another one.
 
 use super::{Kernel, Reply, Stop};
-use crate::linux::{Pointer, Tid, Unpadded, field};
+use crate::{
+    cpu::registers::OLD_REQUEST,
+    linux::{Pointer, Tid, Unpadded, field},
+};
 use nix::{errno::Errno, libc::*};
 
 /// The flags of clone(2) that start an inspector, unless it is a thread.
@@ -49,7 +52,7 @@ impl Kernel {
             PTRACE_ATTACH => self.attach(tid),
             _ if thread.borrower != Some(inspector) => return Err(Errno::ESRCH.into()),
             PTRACE_DETACH => self.give_back(tid, inspector),
-            PTRACE_GETREGS => self.memory.write(data.cast(), &self.registers_of(tid))?,
+            _ if Some(request) == OLD_REQUEST => self.memory.write(data.cast(), &self.registers_of(tid))?,
             PTRACE_GETREGSET if kind == NT_PRSTATUS as u64 => {
                 let place = data.cast::<iovec>();
                 let buffer = self.memory.read(place)?;

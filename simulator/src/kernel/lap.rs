@@ -5,8 +5,9 @@
 //! may end before that lap, though. To find out, the thread gets that state and runs on. All instructions that read
 //! counters are monotonic: if that lap has the expected values and flags, then so have all before it.
 
-use super::step::{Step, general};
+use super::step::Step;
 use crate::{
+    cpu::registers::general,
     fingerprint::mix,
     linux::{Event, Memory, Tracee},
 };
@@ -71,7 +72,7 @@ impl Loop {
         let period = period(&steps).max(1);
         let length = (period..=steps.len() / LAPS).step_by(period).find(|length| is_linear(&steps, *length))?;
         let found = Loop { position: steps.len() % length, steps, length };
-        let is_monotonic = found.counting_steps().all(Step::is_monotonic);
+        let is_monotonic = found.counting_steps().all(|step| step.effect.is_monotonic);
         is_monotonic.then_some(found)
     }
 
@@ -96,18 +97,18 @@ impl Loop {
 
     /// Returns whether a counter has more than 32 bits.
     pub fn is_wide(&self) -> bool {
-        self.counting_steps().any(|step| step.sum_bytes() == Some(8))
+        self.counting_steps().any(|step| step.effect.sum_bytes == Some(8))
     }
 
     /// Returns whether a condition depends on a counter. If none does, the loop cannot end by itself.
     pub fn tests_counter(&self) -> bool {
         let mut dependent_flags = 0;
         (0..2 * self.length).any(|index| {
-            let instruction = &self.steps[index].instruction;
-            let is_test = instruction.rflags_read() & dependent_flags != 0;
-            dependent_flags &= !instruction.rflags_modified();
+            let effect = &self.steps[index].effect;
+            let is_test = effect.flags_read & dependent_flags != 0 || effect.tests_value && self.is_counting(index);
+            dependent_flags &= !effect.flags_written;
             if self.is_counting(index) {
-                dependent_flags |= instruction.rflags_modified();
+                dependent_flags |= effect.flags_written;
             }
             is_test
         })
@@ -131,7 +132,7 @@ impl Loop {
             value: u64,
             free: u64,
         }
-        let atomic = (0..self.length).filter(|index| self.steps[*index].is_atomic() && !self.is_counting(*index));
+        let atomic = (0..self.length).filter(|index| self.steps[*index].effect.is_atomic && !self.is_counting(*index));
         let words = atomic.flat_map(|index| &self.steps[index].outputs).map(|cell| cell.address.address());
         let mut locks = BTreeMap::from_iter(words.map(|address| (address, Lock::default())));
         let mut held = vec![0; LAPS * self.length];
@@ -139,7 +140,7 @@ impl Loop {
         for (index, step) in self.steps[..held.len()].iter().enumerate().rev() {
             for cell in &step.outputs {
                 let Some(lock) = locks.get_mut(&cell.address.address()) else { continue };
-                if !step.is_atomic() {
+                if !step.effect.is_atomic {
                     lock.free = lock.value;
                 }
                 lock.value = cell.value;
@@ -158,7 +159,7 @@ impl Loop {
             let step = &self.steps[index];
             let values = step.input_values().zip(self.steps[index + self.length].input_values());
             let constants = values.filter(|(first, second)| first == second).map(|(value, _)| value);
-            (locks_held[index], Reverse(step.registers.rsp), step.registers.rip, constants.fold(step.place, mix))
+            (locks_held[index], Reverse(step.frame.stack), step.frame.instruction, constants.fold(step.place, mix))
         };
         let ranks = Vec::from_iter((0..self.length).map(rank));
         let from = |start: usize| ranks[start..].iter().chain(&ranks[..start]);

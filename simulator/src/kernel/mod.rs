@@ -15,11 +15,10 @@ mod lap;
 pub mod machine;
 mod messages;
 mod pace;
+mod patch;
 mod place;
 mod preemption;
 mod process;
-pub mod processor;
-mod rdrand;
 mod remote;
 mod schedule;
 mod scope;
@@ -49,6 +48,7 @@ use crate::{
     DEFAULT_START_S, End, Observations, Outcome, Probed, Probes, START_NS, Simulation, UsedFiles,
     calls::{self, Appended, Disks, Timers, Waiter},
     clock::{Clocks, NEVER},
+    cpu,
     fingerprint::Recorder,
     linux::{self, Event, Memory, Tid, vdso::Vdso},
     net::{HostId, Network},
@@ -118,9 +118,8 @@ pub struct Kernel {
     log: Option<BufWriter<File>>,
     timeline: Option<timeline::Timeline>,
     vdso: Vdso,
-    /// The answers to `cpuid` so far.
-    processor: FxHashMap<[u32; 2], [u32; 4]>,
-    random_code: rdrand::RandomCode,
+    emulator: cpu::Emulator,
+    patches: patch::Patches,
     unwinder: stack::Unwinder,
     ticks: u64,
     end: Option<End>,
@@ -181,19 +180,17 @@ pub fn run(simulation: &Simulation, used: Option<&mut UsedFiles>, probes: &Probe
         log,
         timeline,
         vdso: Vdso::create(machine::SHARED_MEMORY)?,
-        processor: FxHashMap::default(),
-        random_code: rdrand::RandomCode::default(),
+        emulator: cpu::Emulator::default(),
+        patches: patch::Patches::default(),
         unwinder: stack::Unwinder::default(),
         ticks: 0,
         end: None,
     };
     kernel.start(simulation)?;
-    linux::processor::trap_rdtsc(linux::vdso::bypass().is_ok());
     linux::process::tick(TICK);
     let end = kernel.simulate();
     linux::process::tick(Duration::ZERO);
-    linux::processor::trap_cpuid(false);
-    linux::processor::trap_rdtsc(false);
+    cpu::share_traps(false);
     if end == End::Stopped {
         kernel.detach_all()
     } else {
@@ -235,7 +232,7 @@ impl Kernel {
                 _ => tracee.resume(0),
             }
         }
-        self.recorder.so_far.hides_rdrand = linux::processor::trap_cpuid(true);
+        self.recorder.so_far.hides_rdrand = cpu::share_traps(true);
         (self.first, self.current, self.memory) = (tracee.tid, tracee.tid, Memory(tracee.tid));
         let host = self.find_host()?;
         self.add_process(tracee.tid, None)?;

@@ -5,6 +5,7 @@
 use super::{Kernel, Kind, Reply, Stop, sleep::IdleSleeps};
 use crate::{
     clock::{MICROSECOND, MILLISECOND, SECOND},
+    cpu::libc::*,
     digest,
     fingerprint::mix,
     linux::{
@@ -12,7 +13,6 @@ use crate::{
         vdso::{READING_TIME, READINGS_MAX},
     },
 };
-use nix::libc::*;
 use rustc_hash::FxHashSet;
 use std::{io::Seek, mem, ops::RangeInclusive};
 

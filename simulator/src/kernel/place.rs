@@ -64,7 +64,7 @@ impl Kernel {
 
     /// Names the next instruction of the current thread, which has to be stopped.
     pub(super) fn describe_place(&mut self) -> String {
-        let address = self.thread().tracee.read_registers().rip;
+        let address = self.thread().tracee.position();
         match mappings(self.current).into_iter().find_map(|mapping| Some((mapping.offset_of(address)?, mapping.path))) {
             Some((offset, path)) => format!("at offset {offset:#x} of {path}"),
             None => format!("in generated code at {address:#x}"),

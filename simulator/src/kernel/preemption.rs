@@ -9,10 +9,10 @@
 
 use super::{Kernel, breakpoint::OwnFile, spin_lock::Hints, turn::Entry};
 use crate::{
-    CodePlace,
+    CodePlace, cpu,
     fingerprint::mix,
     guest::{Places, PreemptionPlan, PreemptionTotals},
-    linux::{Tid, instructions},
+    linux::Tid,
 };
 use rand::{RngExt, SeedableRng, rngs::Xoshiro256PlusPlus};
 use rustc_hash::FxHashSet;
@@ -99,7 +99,7 @@ impl Preemption {
 
 /// Returns the offsets in a file at which the threads may pause.
 fn choose_places(file: &OwnFile, plan: &PreemptionPlan) -> Vec<u64> {
-    let places = |function: &Range<u64>, sort| instructions::places(&file.bytes, function, sort);
+    let places = |function: &Range<u64>, sort| cpu::places(&file.bytes, function, sort);
     if let Some(place) = &plan.place {
         let digits = place.strip_prefix(&file.name).and_then(|rest| rest.strip_prefix("+0x"));
         let Some(offset) = digits.and_then(|digits| u64::from_str_radix(digits, 16).ok()) else { return Vec::new() };

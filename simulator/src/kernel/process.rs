@@ -8,7 +8,8 @@ use crate::{
     End,
     calls::{Limits, argument::registers},
     clock::NEVER,
-    linux::{self, Event, Memory, Pointer, Tid, Tracee, descriptor, processor::ARCH_SET_CPUID, vdso},
+    cpu,
+    linux::{self, Event, Memory, Pointer, Tid, Tracee, descriptor, vdso},
     net::HostId,
     timeline::Action,
 };
@@ -196,7 +197,7 @@ impl Kernel {
         {
             self.process().is_go = linux::elf::has_go(&program);
             self.note_input(&program, &status);
-            self.trap_random_instructions();
+            self.patch_code();
         }
         if self.install_clock().is_none() {
             self.fail(format!("the simulator cannot give {} its clock; is that a 64-bit program?", self.program()));
@@ -217,14 +218,12 @@ impl Kernel {
         let instruction = vdso + self.vdso.call_offset;
         self.process().own_code.call_instruction = instruction;
         self.thread().tracee.prepare(instruction, SYS_getcpu, |tracee| {
-            let file = tracee.execute(SYS_open, registers![random, O_RDWR])? as u64;
+            let file = tracee.execute(SYS_openat, registers![AT_FDCWD, random, O_RDWR])? as u64;
             let rights = PROT_READ | PROT_WRITE | PROT_EXEC;
             let flags = MAP_SHARED | MAP_FIXED_NOREPLACE;
             let address = tracee.execute(SYS_mmap, registers![vdso::ADDRESS, vdso::BYTES, rights, flags, file, 0])?;
             tracee.execute(SYS_close, &[file])?;
-            if hides_rdrand {
-                tracee.execute(SYS_arch_prctl, &[ARCH_SET_CPUID, 0])?;
-            }
+            cpu::prepare_program(tracee, hides_rdrand)?;
             (address as u64 == vdso::ADDRESS).then_some(())
         })?;
         memory.write_array(random, &self.random_bytes(16)).ok()

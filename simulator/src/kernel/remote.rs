@@ -2,7 +2,10 @@
 //! register would make another run, so it is refused.
 
 use super::{Kernel, debugger::Session, real_status, thread_local};
-use crate::linux::{Memory, Pointer, Tid, descriptor};
+use crate::{
+    cpu::registers,
+    linux::{Memory, Pointer, Tid, descriptor},
+};
 use nix::unistd::geteuid;
 use std::{
     fs,
@@ -15,9 +18,6 @@ const PACKET_BYTES: usize = 0x4000;
 const READ_BYTES_MAX: usize = PACKET_BYTES / 2;
 const OK: &str = "OK";
 const ERROR: &str = "E01";
-/// The registers of the x87 have 10 of their 16 bytes, and its 8 control registers have 4 each.
-const X87_BYTES: usize = 10;
-const X87_CONTROL_BYTES: usize = 32;
 
 pub struct Connection(BufReader<UnixStream>);
 
@@ -163,7 +163,7 @@ impl Kernel {
             "qGetTLSAddr" => {
                 let [tid, offset, module] = Vec::from_iter(rest.get(1..)?.split(','))[..] else { return None };
                 let tid = thread(tid)?;
-                let block = thread_local::block(tid, self.registers_of(tid).fs_base, number(module)?)?;
+                let block = thread_local::block(tid, number(module)?)?;
                 format!("{:x}", block.checked_add(number(offset)?)?)
             }
             "vCont?" => "vCont;c;C;s;S".to_owned(),
@@ -203,18 +203,10 @@ impl Kernel {
         })
     }
 
-    /// Returns the registers in the order that gdb assumes for x86-64.
     fn registers_for_gdb(&self, tid: Tid) -> Option<String> {
-        let vectors = Vec::from_iter(self.threads.get(&tid)?.tracee.vectors().into_iter().flat_map(u64::to_le_bytes));
-        let (x87, xmm) = vectors.split_at(8 * 16);
-        let all = self.registers_of(tid);
-        let old = [all.rax, all.rbx, all.rcx, all.rdx, all.rsi, all.rdi, all.rbp, all.rsp];
-        let new = [all.r8, all.r9, all.r10, all.r11, all.r12, all.r13, all.r14, all.r15, all.rip];
-        let narrow = [all.eflags, all.cs, all.ss, all.ds, all.es, all.fs, all.gs];
-        let mut bytes = Vec::from_iter(old.into_iter().chain(new).flat_map(u64::to_le_bytes));
-        bytes.extend(narrow.into_iter().flat_map(|value| (value as u32).to_le_bytes()));
-        bytes.extend(x87.chunks(16).flat_map(|register| &register[..X87_BYTES]));
-        Some(hexadecimal(&bytes) + &"xx".repeat(X87_CONTROL_BYTES) + &hexadecimal(xmm))
+        let all = self.threads.contains_key(&tid).then(|| self.registers_of(tid))?;
+        let digits = |byte: Option<u8>| byte.map_or("xx".to_owned(), |byte| hexadecimal(&[byte]));
+        Some(registers::for_gdb(tid, &all).into_iter().map(digits).collect())
     }
 }
 

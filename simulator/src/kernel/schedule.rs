@@ -43,7 +43,7 @@ use crate::{
     End, MEMORY_BYTES_MAX,
     calls::TimerId,
     clock::NEVER,
-    linux::{Tid, process},
+    linux::{Tid, page_bytes, process},
 };
 use nix::libc::SIGTERM;
 use rand::RngExt;
@@ -209,7 +209,7 @@ impl Kernel {
             resident_and_shared.next()??.checked_sub(resident_and_shared.next()??)
         };
         if self.ticks.is_multiple_of(1000 / TICK.as_millis() as u64)
-            && self.processes.keys().filter_map(private_pages).sum::<u64>() * 4096 > MEMORY_BYTES_MAX
+            && self.processes.keys().filter_map(private_pages).sum::<u64>() * page_bytes() > MEMORY_BYTES_MAX
         {
             self.fail(format!("the programs use more than {} GiB of memory", MEMORY_BYTES_MAX >> 30));
         }

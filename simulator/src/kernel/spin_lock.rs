@@ -1,11 +1,11 @@
 //! Keeps a run exact and quick if a thread pauses while it holds a spin lock.
 //!
 //! `spin.rs` recognizes only loops whose values change by constant amounts, and needs real time for that. A lock with a random
-//! or growing backoff is no such loop, but it has the instruction `pause`. So a preemption gives each of these *hints* a
+//! or growing backoff is no such loop, but it has an instruction like `pause`. So a preemption gives each of these *hints* a
 //! breakpoint that stays, and counts the hits. Both ways end the pauses of the node.
 
 use super::Kernel;
-use crate::{CodePlace, clock::MICROSECOND, linux::instructions::PAUSE};
+use crate::{CodePlace, clock::MICROSECOND, cpu::HINT_BYTES};
 use rustc_hash::FxHashSet;
 use std::mem;
 
@@ -43,10 +43,7 @@ impl Kernel {
             self.process().preempted.hints.hits = 0;
             self.thread().pause = Some(super::preemption::Paused { until: self.now + YIELD_TIME, owner, place });
         }
-        let tracee = &self.thread().tracee;
-        let mut registers = tracee.read_registers();
-        registers.rip = address + PAUSE.len() as u64;
-        tracee.store(registers);
+        self.thread().tracee.jump(address + HINT_BYTES);
         true
     }
 

@@ -6,11 +6,12 @@ use super::{
 };
 use crate::{
     CodeFile, CodePlace, Stacks,
+    cpu::registers,
     fingerprint::mix,
     input::hash_of,
     linux::{
         Tid,
-        unwind::{Layout, Registers, StackMemory, UnwindTable},
+        unwind::{Frame, Layout, StackMemory, UnwindTable},
     },
 };
 use std::{collections::BTreeMap, os::unix::fs::MetadataExt};
@@ -62,7 +63,7 @@ impl Kernel {
     /// Returns the number for the stack of a thread that stands before an instruction.
     pub(super) fn stack_at_breakpoint(&mut self, is_entry: bool) -> u64 {
         // The frame pointer of Go would skip the caller of a function that has not begun.
-        let frames = self.unwind(1, is_entry.then_some(Layout::AT_ENTRY));
+        let frames = self.unwind(1, is_entry.then_some(registers::AT_ENTRY));
         self.number_of_stack(frames)
     }
 
@@ -78,17 +79,17 @@ impl Kernel {
     /// Returns the frames up to the first one that is in no file, such as one in generated code. The first frame is that of the
     /// byte before the instruction pointer, after this has advanced by `ahead`.
     fn unwind(&mut self, ahead: u64, mut first_layout: Option<Layout>) -> Vec<CodePlace> {
-        let all = self.thread().tracee.read_registers();
-        let mut next = Some(Registers { rip: all.rip + ahead, rsp: all.rsp, rbp: all.rbp });
+        let first = registers::frame(&self.thread().tracee.read_registers());
+        let mut next = Some(Frame { instruction: first.instruction + ahead, ..first });
         let mut stack = StackMemory::new(self.memory);
         let mut frames = Vec::with_capacity(FRAMES_MAX);
         // The address after a call may belong to the next line, or to the next function.
-        while let Some(registers) = next.filter(|_| frames.len() < FRAMES_MAX)
-            && let Some(place) = self.place_of(registers.rip.wrapping_sub(1))
+        while let Some(frame) = next.filter(|_| frames.len() < FRAMES_MAX)
+            && let Some(place) = self.place_of(frame.instruction.wrapping_sub(1))
         {
             frames.push(place);
             let layout = first_layout.take().or_else(|| self.unwinder.tables[place.file].layout_at(place.offset));
-            next = layout.and_then(|layout| layout.caller(registers, &mut stack));
+            next = layout.and_then(|layout| layout.caller(frame, &mut stack));
         }
         frames
     }

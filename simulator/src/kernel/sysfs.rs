@@ -1,11 +1,10 @@
 //! The files of `/sys`, which describe the CPUs, the block device and the network interfaces. They are plain files.
 
-use super::{
-    machine::PROCESSORS,
-    processor::{CACHE_LEVELS, LINE_BYTES},
-    storage::BLOCK_DEVICE,
+use super::{machine::PROCESSORS, storage::BLOCK_DEVICE};
+use crate::{
+    cpu::cache::{CACHE_LEVELS, LINE_BYTES},
+    net::{Interface, LOOPBACK},
 };
-use crate::net::{Interface, LOOPBACK};
 use nix::libc::{IFF_LOWER_UP, IFF_RUNNING};
 use std::{fs, io, path::Path};
 

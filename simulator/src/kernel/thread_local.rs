@@ -1,9 +1,12 @@
 //! Finds the variables of a thread for gdb.
 //!
-//! The loader numbers the modules that have such variables in the order of its list, from 1. The second word behind the thread
+//! The loader numbers the modules that have such variables in the order of its list, from 1. A word near the thread
 //! pointer leads to a table with the block of each module. After `dlclose`, the numbers of later modules may differ.
 
-use crate::linux::{Memory, Pointer, Tid};
+use crate::{
+    cpu::registers,
+    linux::{Memory, Pointer, Tid},
+};
 use nix::libc::{AT_PHDR, AT_PHNUM, PT_TLS};
 use std::fs;
 
@@ -20,7 +23,7 @@ const MODULES_MAX: usize = 4096;
 const MUSL_LOADER: &[u8] = b"/lib/ld-musl";
 
 /// Returns the address of a module's block. `module` is its `struct link_map`, or 0 for a static program.
-pub(super) fn block(tid: Tid, thread_pointer: u64, module: u64) -> Option<u64> {
+pub(super) fn block(tid: Tid, module: u64) -> Option<u64> {
     let mut number = 1;
     for earlier in list(tid, module, PREVIOUS).skip(1) {
         number += u64::from(has_variables(tid, earlier)?);
@@ -29,9 +32,11 @@ pub(super) fn block(tid: Tid, thread_pointer: u64, module: u64) -> Option<u64> {
         let name = Pointer::<u8>::new(word(tid, module, NAME).unwrap_or(0));
         Memory(tid).read_array(name, MUSL_LOADER.len()).is_ok_and(|start| start == MUSL_LOADER)
     };
-    let entry_bytes = if list(tid, module, PREVIOUS).chain(list(tid, module, NEXT)).any(is_musl) { 8 } else { 16 };
+    let has_musl = list(tid, module, PREVIOUS).chain(list(tid, module, NEXT)).any(is_musl);
+    let entry_bytes = if has_musl { 8 } else { 16 };
+    let table = Memory(tid).read(registers::thread_table(tid, has_musl)).ok()?;
     // glibc allocates some blocks only at their first use.
-    word(tid, word(tid, thread_pointer, 8)?, number * entry_bytes).filter(|block| ![0, u64::MAX].contains(block))
+    word(tid, table, number * entry_bytes).filter(|block| ![0, u64::MAX].contains(block))
 }
 
 fn word(tid: Tid, address: u64, offset: u64) -> Option<u64> {

@@ -189,7 +189,7 @@ impl Kernel {
         }
         thread.call = Some(Call { number, arguments, begun, ..Call::default() });
         if number == SYS_close {
-            self.trap_random_instructions();
+            self.patch_code();
             let code = &mut self.process().own_code;
             code.is_stale |= mem::take(&mut code.is_loading);
         }

@@ -1,19 +1,20 @@
 //! A thread that is stopped in a system call: reads the call, makes other ones in its place, and gives it a result.
 //!
-//! This code runs at each stop. Reading or writing all registers takes about as long as three single ones, so it writes
-//! only those that change.
+//! This code runs at each stop, so it writes only the registers that change.
 
 use super::{
     Event, Tracee,
-    request::{Command, GET_CALL, SET_BLOCKED, set_register},
+    request::{Command, GET_CALL, SET_BLOCKED},
 };
-use nix::libc::{ORIG_RAX, R8, R9, R10, RAX, RDI, RDX, RIP, RSI, SYS_getpid, user_regs_struct};
+use crate::cpu::{
+    CALL,
+    registers::{self, RESULT_REPLACES_ARGUMENT},
+};
+use nix::libc::{SYS_getpid, user_regs_struct};
 
-/// The length of the instruction `syscall`.
-const CALL_BYTES: u64 = 2;
+const CALL_BYTES: u64 = CALL.len() as u64;
 /// The number of a call that the kernel skips.
 const NO_CALL: i64 = -1;
-const ARGUMENT_REGISTERS: [i32; 6] = [RDI, RSI, RDX, R10, R8, R9];
 
 /// The registers that describe a call.
 #[derive(Clone, Copy, Default)]
@@ -49,26 +50,21 @@ impl Tracee {
 
     /// Returns the registers of a thread that is in a call, with the arguments that the program has given.
     pub fn registers_in_call(&self) -> user_regs_struct {
-        let [rdi, rsi, rdx, r10, r8, r9] = self.call.own.arguments;
-        user_regs_struct { orig_rax: self.call.own.number as u64, rdi, rsi, rdx, r10, r8, r9, ..self.read_registers() }
+        registers::with_call(self.read_registers(), self.call.own)
     }
 
     fn set_number(&mut self, number: i64) {
         if self.call.present.number != number {
-            set_register(self.tid, ORIG_RAX, number as u64);
+            registers::set_number(self.tid, number);
             self.call.present.number = number;
         }
     }
 
     /// Sets the first arguments. The others keep their values.
     fn set_arguments(&mut self, arguments: &[u64]) {
-        assert!(arguments.len() <= ARGUMENT_REGISTERS.len(), "a call has six registers");
-        for (position, &argument) in arguments.iter().enumerate() {
-            if self.call.present.arguments[position] != argument {
-                set_register(self.tid, ARGUMENT_REGISTERS[position], argument);
-                self.call.present.arguments[position] = argument;
-            }
-        }
+        let old = self.call.present.arguments;
+        self.call.present.arguments[..arguments.len()].copy_from_slice(arguments);
+        registers::set_arguments(self.tid, old, self.call.present.arguments);
     }
 
     /// Programs expect that a call leaves its arguments in their registers.
@@ -87,8 +83,7 @@ impl Tracee {
     pub fn rewind(&mut self) {
         self.restore_arguments();
         self.set_number(NO_CALL);
-        set_register(self.tid, RAX, self.call.own.number as u64);
-        set_register(self.tid, RIP, self.call.return_address - CALL_BYTES);
+        registers::aim_at_call(self.tid, self.call.own.number, self.call.return_address - CALL_BYTES);
     }
 
     /// Brings the thread to the beginning of a call, without the delivery of a signal.
@@ -111,7 +106,11 @@ impl Tracee {
         self.set_number(number);
         self.set_arguments(arguments);
         (self.go(Command::FinishCall) == Event::Returned).then_some(())?;
-        self.call.result = Some(GET_CALL.get(self.tid).number_or_result);
+        let result = GET_CALL.get(self.tid).number_or_result;
+        if RESULT_REPLACES_ARGUMENT {
+            self.call.present.arguments[0] = result as u64;
+        }
+        self.call.result = Some(result);
         self.call.result
     }
 
@@ -122,13 +121,16 @@ impl Tracee {
 
     /// Ends the thread's call with a result.
     pub fn finish(&mut self, result: i64) {
-        self.restore_arguments();
         if self.call.result.is_none() {
             self.set_number(NO_CALL);
         }
-        if self.call.result != Some(result) {
-            set_register(self.tid, RAX, result as u64);
+        let mut arguments = self.call.own.arguments;
+        if RESULT_REPLACES_ARGUMENT {
+            arguments[0] = result as u64;
+        } else if self.call.result != Some(result) {
+            registers::set_result(self.tid, result);
         }
+        self.set_arguments(&arguments);
     }
 
     /// Ends the thread's call for a pending signal. The kernel's code, such as ERESTARTSYS, decides whether it is repeated.
@@ -141,7 +143,7 @@ impl Tracee {
     }
 
     /// Lets a thread that has loaded a program make calls before its first instruction. `instruction` is the address of a
-    /// `syscall`, and `trapped` the number of any call that the filter stops.
+    /// [`CALL`], and `trapped` the number of any call that the filter stops.
     pub fn prepare(
         &mut self,
         instruction: u64,
@@ -168,14 +170,16 @@ impl Tracee {
         calls: impl FnOnce(&mut Tracee) -> Option<()>,
     ) -> Option<()> {
         let first = self.read_registers();
-        let arguments = [first.rdi, first.rsi, first.rdx, first.r10, first.r8, first.r9];
+        let present = registers::call(self.tid, &first);
         self.call = CallState {
-            own: Invocation { number: trapped, arguments },
+            own: Invocation { number: trapped, ..present },
             return_address: instruction + CALL_BYTES,
-            present: Invocation { number: first.orig_rax as i64, arguments },
-            result: Some(first.rax as i64),
+            present,
+            // The thread is not at the beginning of a call. The value is never read.
+            result: Some(0),
         };
         calls(self)?;
+        self.set_number(present.number);
         self.store(first);
         Some(())
     }

@@ -4,7 +4,14 @@ use super::{Buffer, Buffers, Plain, Pointer, Tid, Unpadded};
 use nix::{errno::Errno, libc};
 use std::{mem::MaybeUninit, ptr, slice};
 
-const PAGE_BYTES: u64 = 4096;
+/// The size of a page is a multiple of this on each machine.
+pub const PAGE_BYTES_MIN: u64 = 4096;
+
+/// Returns the size of a page on this machine.
+pub fn page_bytes() -> u64 {
+    // SAFETY: the function takes a number.
+    unsafe { libc::sysconf(libc::_SC_PAGESIZE) }.cast_unsigned()
+}
 
 const _: () = assert!(size_of::<Buffer>() == size_of::<libc::iovec>());
 
@@ -88,7 +95,7 @@ impl Memory {
         while string.len() < libc::PATH_MAX as usize {
             // The next page may not exist.
             let next = start.element(string.len());
-            let rest_of_page = PAGE_BYTES - next.address() % PAGE_BYTES;
+            let rest_of_page = PAGE_BYTES_MIN - next.address() % PAGE_BYTES_MIN;
             string.extend(self.read_array(next, rest_of_page.min(256) as usize)?);
             if let Some(end) = string.iter().position(|byte| *byte == 0) {
                 string.truncate(end);

@@ -1,4 +1,4 @@
-//! Safe forms of the interfaces of the real kernel and the real processor. No file here knows about simulations.
+//! Safe forms of the interfaces of the real kernel. No file here knows about simulations.
 
 #![allow(unsafe_code)]
 
@@ -6,21 +6,19 @@ pub mod aio;
 mod call;
 pub mod descriptor;
 pub mod elf;
-pub mod instructions;
 pub mod limit;
 mod memory;
 mod plain;
 mod pointer;
 pub mod process;
-pub mod processor;
-pub mod rdrand;
-mod request;
+pub mod request;
 mod tracee;
 pub mod unwind;
 pub mod vdso;
 
 pub use call::Invocation;
-pub use memory::Memory;
+pub use memory::{Memory, PAGE_BYTES_MIN, page_bytes};
+pub(crate) use plain::layouts;
 pub use plain::{Plain, Unpadded};
 pub(crate) use pointer::field;
 pub use pointer::{Buffer, Buffers, Pointer, ResultBuffer};

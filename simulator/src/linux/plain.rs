@@ -37,20 +37,21 @@ unsafe impl<T: Plain, const N: usize> Plain for [T; N] {}
 // SAFETY: as above.
 unsafe impl<T: Unpadded, const N: usize> Unpadded for [T; N] {}
 
-/// Implements the traits for each type, and checks at compile time that it has the size that the kernel uses on x86-64.
+/// Implements the traits for each type, and checks at compile time that it has the size that the kernel uses.
 /// Some types of the C library have another one, such as `sigset_t`.
 macro_rules! layouts {
     (Plain: $($type:ty = $bytes:literal,)*) => {$(
         const _: () = assert!(size_of::<$type>() == $bytes);
-        // SAFETY: the lists below have only integers, raw pointers, and structures of those.
-        unsafe impl Plain for $type {}
+        // SAFETY: the lists have only integers, raw pointers, and structures of those.
+        unsafe impl $crate::linux::Plain for $type {}
     )*};
     (Unpadded: $($type:ty = $bytes:literal,)*) => {$(
-        layouts!(Plain: $type = $bytes,);
+        $crate::linux::layouts!(Plain: $type = $bytes,);
         // SAFETY: the sizes of the fields of each listed type add up to its size.
-        unsafe impl Unpadded for $type {}
+        unsafe impl $crate::linux::Unpadded for $type {}
     )*};
 }
+pub(crate) use layouts;
 
 layouts!(Unpadded:
     u8 = 1, i16 = 2, u16 = 2, i32 = 4, u32 = 4, i64 = 8, u64 = 8, usize = 8,
@@ -58,13 +59,11 @@ layouts!(Unpadded:
 
 // Files.
 layouts!(Unpadded:
-    epoll_event = 12,
     super::aio::io_event = 32,
     iocb = 64,
     iovec = 16,
     pollfd = 8,
     sembuf = 6,
-    stat = 144,
     statfs64 = 120,
     statx = 256,
 );
@@ -111,7 +110,6 @@ layouts!(Unpadded:
     rlimit = 16,
     rusage = 144,
     tms = 32,
-    user_regs_struct = 216,
 );
 layouts!(Plain:
     Elf64_Ehdr = 64,
@@ -121,7 +119,6 @@ layouts!(Plain:
     super::request::CallInfo = 80,
     super::request::SignalInfo = 128,
     super::process::TimerSignal = 128,
-    user_fpregs_struct = 512,
     sysinfo = 112,
     timex = 208,
 );

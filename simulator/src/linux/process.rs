@@ -1,6 +1,7 @@
 //! Starts and signals processes, and receives the signals of this one.
 
 use super::{Plain, Tid, Tracee};
+use crate::cpu::ALWAYS_TRAPS_COUNTER;
 use nix::{errno::Errno, libc::*};
 use std::{
     io::{self, Read},
@@ -158,7 +159,7 @@ pub fn start(command: &mut Command, unseen: &[Unseen]) -> io::Result<Tracee> {
         let is_ready = setsid() >= 0
             && syscall(SYS_close_range, 3, u32::MAX, 0) == 0
             && personality(ADDR_NO_RANDOMIZE as u64) >= 0
-            && prctl(PR_SET_TSC, PR_TSC_SIGSEGV) == 0
+            && (!ALWAYS_TRAPS_COUNTER || prctl(PR_SET_TSC, PR_TSC_SIGSEGV) == 0)
             && filter.install().is_ok();
         let error = if is_ready { command.exec() } else { io::Error::last_os_error() };
         _exit(error.raw_os_error().unwrap_or(EINVAL))

@@ -26,10 +26,7 @@ impl Command {
 /// A request that reads or fills exactly one `T`. Only this file can create one.
 pub struct Request<T>(c_uint, PhantomData<T>);
 
-pub const GET_REGISTERS: Request<user_regs_struct> = Request(PTRACE_GETREGS, PhantomData);
-pub const SET_REGISTERS: Request<user_regs_struct> = Request(PTRACE_SETREGS, PhantomData);
 pub const GET_CALL: Request<CallInfo> = Request(PTRACE_GET_SYSCALL_INFO, PhantomData);
-pub const GET_VECTORS: Request<user_fpregs_struct> = Request(PTRACE_GETFPREGS, PhantomData);
 pub const GET_EVENT_MESSAGE: Request<u64> = Request(PTRACE_GETEVENTMSG, PhantomData);
 pub const GET_SIGNAL: Request<SignalInfo> = Request(PTRACE_GETSIGINFO, PhantomData);
 pub const SET_SIGNAL: Request<SignalInfo> = Request(PTRACE_SETSIGINFO, PhantomData);
@@ -53,22 +50,31 @@ impl<T: Plain> Request<T> {
     }
 }
 
-/// Sets a register, by its position in `user_regs_struct`. Has no effect if the thread was killed.
-pub fn set_register(tid: Tid, register: i32, value: u64) {
-    // SAFETY: the request uses no memory of this process.
-    let result = unsafe { ptrace(PTRACE_POKEUSER, tid, register as usize * size_of::<u64>(), value) };
-    check(result, PTRACE_POKEUSER);
+/// Reads the beginning of a set of registers, such as NT_PRSTATUS. Returns zeros if the thread was killed.
+pub fn read_set<T: Plain>(tid: Tid, set: i32) -> T {
+    let mut value = T::zeroed();
+    let mut room = iovec { iov_base: (&raw mut value).cast(), iov_len: size_of::<T>() };
+    // SAFETY: the kernel writes the length and at most one `T`, for which each pattern of bits is valid.
+    check(unsafe { ptrace(PTRACE_GETREGSET, tid, set as usize, &raw mut room) }, PTRACE_GETREGSET);
+    value
 }
 
-/// Replaces a byte in the memory of a thread, also in its code, and returns the old one.
-pub fn replace_byte(tid: Tid, address: u64, byte: u8) -> Option<u8> {
+/// Writes the beginning of a set of registers. Has no effect if the thread was killed.
+pub fn write_set<T: Plain>(tid: Tid, set: i32, mut value: T) {
+    let mut room = iovec { iov_base: (&raw mut value).cast(), iov_len: size_of::<T>() };
+    // SAFETY: the kernel reads at most one `T`, and writes only the length.
+    check(unsafe { ptrace(PTRACE_SETREGSET, tid, set as usize, &raw mut room) }, PTRACE_SETREGSET);
+}
+
+/// Replaces bytes within one word in the memory of a thread, also in its code, and returns the old ones.
+pub fn replace_bytes<const N: usize>(tid: Tid, address: u64, bytes: [u8; N]) -> Option<[u8; N]> {
     let mut word = [0_u8; size_of::<u64>()];
     let position = address as usize % word.len();
     let start = address - position as u64;
     // SAFETY: the kernel writes one word. Unlike the function of the C library, the call returns only whether it has failed.
     let result = unsafe { syscall(SYS_ptrace, u64::from(PTRACE_PEEKTEXT), i64::from(tid), start, &raw mut word) };
     Errno::result(result).ok()?;
-    let old = std::mem::replace(&mut word[position], byte);
+    let old = std::mem::replace(word[position..].first_chunk_mut()?, bytes);
     // SAFETY: the request uses no memory of this process.
     Errno::result(unsafe { ptrace(PTRACE_POKETEXT, tid, start, u64::from_le_bytes(word)) }).ok().map(|_| old)
 }
@@ -84,7 +90,7 @@ pub fn queued_signals(tid: Tid, flags: u32) -> impl Iterator<Item = i32> {
 }
 
 /// A request to a stopped thread fails only if that was killed.
-fn check(result: i64, request: c_uint) {
+pub fn check(result: i64, request: c_uint) {
     let result = Errno::result(result);
     assert!(matches!(result, Ok(_) | Err(Errno::ESRCH)), "the request {request:#x} of ptrace has failed: {result:?}");
 }

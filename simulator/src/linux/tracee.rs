@@ -1,6 +1,7 @@
 //! A thread under ptrace(2).
 
 use super::{Tid, call::CallState, request::*};
+use crate::cpu::{BREAKPOINT_ADVANCE, BREAKPOINT_CODE, registers};
 use nix::{errno::Errno, libc::*};
 
 /// The reason why a thread no longer runs.
@@ -61,18 +62,25 @@ impl Tracee {
     }
 
     pub fn read_registers(&self) -> user_regs_struct {
-        GET_REGISTERS.get(self.tid)
+        read_set(self.tid, NT_PRSTATUS)
     }
 
-    pub fn store(&self, mut registers: user_regs_struct) {
-        SET_REGISTERS.send(self.tid, &mut registers);
+    pub fn store(&self, registers: user_regs_struct) {
+        write_set(self.tid, NT_PRSTATUS, registers);
     }
 
-    /// Returns the registers for floating point and for vectors, without the upper halves of the latter.
-    pub fn vectors(&self) -> Vec<u64> {
-        let vectors = GET_VECTORS.get(self.tid);
-        let halves = [&vectors.st_space[..], &vectors.xmm_space].concat();
-        halves.as_chunks().0.iter().map(|[low, high]| u64::from(*high) << 32 | u64::from(*low)).collect()
+    /// Returns the address of the next instruction.
+    pub fn position(&self) -> u64 {
+        registers::frame(&self.read_registers()).instruction
+    }
+
+    pub fn jump(&self, address: u64) {
+        registers::set_position(self.tid, address);
+    }
+
+    /// Returns the address of the breakpoint that has caused the thread's SIGTRAP, if one has.
+    pub fn hit(&self) -> Option<u64> {
+        (self.signal().code == BREAKPOINT_CODE).then(|| self.position().wrapping_sub(BREAKPOINT_ADVANCE))
     }
 
     /// Returns the ID of the thread that this one has just started.
@@ -124,9 +132,9 @@ impl Tracee {
         }
     }
 
-    /// Replaces a byte of code, and returns the old one.
-    pub fn replace_code(&self, address: u64, byte: u8) -> Option<u8> {
-        replace_byte(self.tid, address, byte)
+    /// Replaces aligned bytes of code, and returns the old ones.
+    pub fn replace_code<const N: usize>(&self, address: u64, bytes: [u8; N]) -> Option<[u8; N]> {
+        replace_bytes(self.tid, address, bytes)
     }
 
     /// Stops the running thread, and returns why it has stopped.

@@ -1,57 +1,57 @@
 //! Finds the caller of a function: by the call frame information of its file, or in Go by the frame pointer.
 
 use super::{
-    Memory, Pointer,
+    Memory, PAGE_BYTES_MIN, Pointer,
     elf::{self, Elf},
 };
-use gimli::{
-    BaseAddresses, CfaRule, EhFrame, EhFrameHdr, LittleEndian, RegisterRule, UnwindContext, UnwindSection, X86_64,
-};
+use crate::cpu::registers::{FRAME_POINTER, RETURN_ADDRESS, STACK_POINTER, VENDOR};
+use gimli::{BaseAddresses, CfaRule, EhFrame, EhFrameHdr, LittleEndian, RegisterRule, UnwindContext, UnwindSection};
 use nix::libc::Elf64_Phdr;
 use rustc_hash::FxHashMap;
 use std::fs::File;
 
 const WORD_BYTES: u8 = 8;
-const PAGE_BYTES: u64 = 4096;
 
 /// The registers of a function that waits for the end of a call.
 #[derive(Clone, Copy)]
-pub struct Registers {
-    pub rip: u64,
-    pub rsp: u64,
-    pub rbp: u64,
+pub struct Frame {
+    pub instruction: u64,
+    pub stack: u64,
+    /// The frame pointer.
+    pub base: u64,
+    /// The link register, if the processor has one. It is known only in the innermost frame.
+    pub link: Option<u64>,
 }
 
-/// The places of the caller's registers, as distances from the canonical frame address (CFA), which is its `rsp`.
+/// The places of the caller's registers, as distances from the canonical frame address (CFA), which is its stack pointer.
 #[derive(Clone, Copy)]
 pub struct Layout {
-    cfa: Cfa,
-    return_address: i64,
-    /// `None` if the function has not changed the register.
-    rbp: Option<i64>,
+    pub cfa: Cfa,
+    /// `None` if it is in the link register.
+    pub return_address: Option<i64>,
+    /// `None` if the function has not changed the frame pointer.
+    pub base: Option<i64>,
 }
 
 #[derive(Clone, Copy)]
-enum Cfa {
-    FromRsp(i64),
-    FromRbp(i64),
+pub enum Cfa {
+    FromStack(i64),
+    FromBase(i64),
 }
 
 /// Go has no `.eh_frame`, but each of its functions that calls another one keeps a frame pointer.
-const FRAME_POINTER: Layout = Layout { cfa: Cfa::FromRbp(16), return_address: -8, rbp: Some(-16) };
+const IN_GO: Layout = Layout { cfa: Cfa::FromBase(16), return_address: Some(-8), base: Some(-16) };
 
 impl Layout {
-    /// The layout before the first instruction of any function.
-    pub const AT_ENTRY: Layout = Layout { cfa: Cfa::FromRsp(8), return_address: -8, rbp: None };
-
-    pub fn caller(self, callee: Registers, stack: &mut StackMemory) -> Option<Registers> {
+    pub fn caller(self, callee: Frame, stack: &mut StackMemory) -> Option<Frame> {
         let cfa = match self.cfa {
-            Cfa::FromRsp(distance) => callee.rsp.checked_add_signed(distance)?,
-            Cfa::FromRbp(distance) => callee.rbp.checked_add_signed(distance)?,
+            Cfa::FromStack(distance) => callee.stack.checked_add_signed(distance)?,
+            Cfa::FromBase(distance) => callee.base.checked_add_signed(distance)?,
         };
         let mut saved = |distance| stack.word(cfa.checked_add_signed(distance)?);
-        let rbp = self.rbp.map_or(Some(callee.rbp), &mut saved)?;
-        Some(Registers { rip: saved(self.return_address)?, rsp: cfa, rbp })
+        let base = self.base.map_or(Some(callee.base), &mut saved)?;
+        let instruction = self.return_address.map_or(callee.link, saved)?;
+        Some(Frame { instruction, stack: cfa, base, link: None })
     }
 }
 
@@ -68,9 +68,9 @@ impl StackMemory {
     }
 
     fn word(&mut self, address: u64) -> Option<u64> {
-        let start = address - address % PAGE_BYTES;
+        let start = address - address % PAGE_BYTES_MIN;
         if self.start != Some(start) {
-            self.page = self.memory.read_array(Pointer::new(start), PAGE_BYTES as usize).ok()?;
+            self.page = self.memory.read_array(Pointer::new(start), PAGE_BYTES_MIN as usize).ok()?;
             self.start = Some(start);
         }
         self.page[(address - start) as usize..].first_chunk().copied().map(u64::from_le_bytes)
@@ -131,28 +131,28 @@ impl UnwindTable {
     fn decode(&self, address: u64) -> Option<Layout> {
         let bases =
             BaseAddresses::default().set_eh_frame(self.descriptions.address).set_eh_frame_hdr(self.index.address);
-        let descriptions = EhFrame::new(&self.descriptions.bytes, LittleEndian);
+        let mut descriptions = EhFrame::new(&self.descriptions.bytes, LittleEndian);
+        descriptions.set_vendor(VENDOR);
         let index = EhFrameHdr::new(&self.index.bytes, LittleEndian).parse(&bases, WORD_BYTES).ok();
         let found = match index.as_ref().and_then(|index| index.table()) {
             Some(table) => table.fde_for_address(&descriptions, &bases, address, EhFrame::cie_from_offset),
             None => descriptions.fde_for_address(&bases, address, EhFrame::cie_from_offset),
         };
-        // In other languages, `rbp` may hold any data, which would lead to false frames.
-        let Ok(description) = found else { return self.has_go.then_some(FRAME_POINTER) };
+        // In other languages, the frame pointer may hold any data, which would lead to false frames.
+        let Ok(description) = found else { return self.has_go.then_some(IN_GO) };
 
         let mut context = UnwindContext::new();
         let row = description.unwind_info_for_address(&descriptions, &bases, &mut context, address).ok()?;
         let cfa = match *row.cfa() {
-            CfaRule::RegisterAndOffset { register: X86_64::RSP, offset } => Cfa::FromRsp(offset),
-            CfaRule::RegisterAndOffset { register: X86_64::RBP, offset } => Cfa::FromRbp(offset),
+            CfaRule::RegisterAndOffset { register: STACK_POINTER, offset } => Cfa::FromStack(offset),
+            CfaRule::RegisterAndOffset { register: FRAME_POINTER, offset } => Cfa::FromBase(offset),
             _ => return None,
         };
-        let Some(RegisterRule::Offset(return_address)) = row.register(X86_64::RA) else { return None };
-        let rbp = match row.register(X86_64::RBP) {
-            None | Some(RegisterRule::SameValue) => None,
-            Some(RegisterRule::Offset(distance)) => Some(distance),
-            Some(_) => return None,
+        let place_of = |register| match row.register(register) {
+            None | Some(RegisterRule::SameValue) => Some(None),
+            Some(RegisterRule::Offset(distance)) => Some(Some(distance)),
+            Some(_) => None,
         };
-        Some(Layout { cfa, return_address, rbp })
+        Some(Layout { cfa, return_address: place_of(RETURN_ADDRESS)?, base: place_of(FRAME_POINTER)? })
     }
 }

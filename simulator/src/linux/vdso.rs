@@ -3,23 +3,22 @@
 //! The new functions read a page that all processes share with this one. Only one thread runs at a time, so the page has
 //! the clocks of that thread. Each reading advances them, and after a number of readings the functions make a call.
 
+use crate::cpu::vdso::{FUNCTIONS, patches};
 use nix::libc::*;
 use std::{
-    arch::global_asm,
     fs::File,
     io,
-    mem::offset_of,
     os::{fd::AsRawFd, unix::fs::FileExt},
     ptr,
     sync::atomic::{AtomicI64, Ordering::Relaxed},
 };
-use whitewater_linux::vdso::{self, CLOCKS, Mapping, Patch};
+use whitewater_linux::vdso::{Mapping, Patch};
 
-/// The place of the shared memory in each traced process: a page of clocks, a page of code, and room for the arguments of
-/// calls. Linux maps libraries downwards from above this address, and sanitizers allow it.
-pub const ADDRESS: u64 = 0x7f00_0000_0000;
+pub use crate::cpu::vdso::ADDRESS;
+
+/// The shared memory has the clocks, the code, and room for the arguments of calls.
 pub const BYTES: u64 = 5 << 12;
-const CODE: u64 = ADDRESS + (1 << 12);
+pub const CODE: u64 = ADDRESS + (1 << 12);
 pub const SCRATCH: u64 = ADDRESS + (2 << 12);
 /// The most readings between two calls.
 pub const READINGS_MAX: usize = 200;
@@ -53,79 +52,29 @@ pub struct Reading {
 }
 
 #[repr(C)]
-struct SharedClock {
-    time: AtomicI64,
-    step: AtomicI64,
+pub struct SharedClock {
+    pub time: AtomicI64,
+    pub step: AtomicI64,
 }
 
 /// The first page of the shared memory.
 #[repr(C)]
-struct Page {
-    readings: AtomicI64,
-    readings_max: AtomicI64,
-    monotonic: SharedClock,
-    wall: SharedClock,
-    steps: [AtomicI64; READINGS_MAX + 1],
+pub struct Page {
+    pub readings: AtomicI64,
+    pub readings_max: AtomicI64,
+    pub monotonic: SharedClock,
+    pub wall: SharedClock,
+    pub steps: [AtomicI64; READINGS_MAX + 1],
 }
 
 const _: () = assert!(size_of::<Page>() as u64 <= CODE - ADDRESS);
-
-global_asm!(
-    ".pushsection .rodata",
-    ".globl whitewater_simulated_vdso",
-    ".hidden whitewater_simulated_vdso",
-    "whitewater_simulated_vdso:",
-    // clock_gettime. The masks have a bit for each ID of a wall clock, and of a monotonic one.
-    "   mov eax, {clock_gettime}; cmp edi, 31; ja 8f",
-    "   mov r8d, {wall}; mov ecx, 0x21; bt ecx, edi; jc 2f",
-    "   mov r8d, {monotonic}; mov ecx, 0xd2; bt ecx, edi; jnc 8f",
-    "2: call 6f; mov [rsi], rax; mov [rsi + 8], rdx; xor eax, eax; ret",
-    ".org whitewater_simulated_vdso + 128",
-    "   mov eax, {gettimeofday}; test rdi, rdi; jz 8f; mov r8d, {wall}; call 6f",
-    "   mov [rdi], rax; mov eax, edx; xor edx, edx; mov ecx, 1000; div ecx; mov [rdi + 8], rax",
-    "   xor eax, eax; test rsi, rsi; jz 3f; mov [rsi], rax",
-    "3: ret",
-    ".org whitewater_simulated_vdso + 256",
-    "   mov eax, {time}; mov r8d, {wall}; call 6f; test rdi, rdi; jz 3b; mov [rdi], rax; ret",
-    // Returns the seconds in rax and the ns in rdx, or lets its caller return the result of the call in rax.
-    "6: movabs r9, {page}; mov rcx, [r9 + {readings}]; cmp rcx, [r9 + {readings_max}]; jae 7f",
-    "   inc rcx; mov [r9 + {readings}], rcx; mov rax, [r9 + 8 * rcx + {steps}]",
-    "   imul rax, [r9 + r8 + {clock_step}]; add rax, [r9 + r8 + {clock_time}]",
-    "   xor edx, edx; mov ecx, 1000000000; div rcx; ret",
-    "7: pop rcx",
-    "8: syscall; ret",
-    ".org whitewater_simulated_vdso + 512",
-    ".popsection",
-    clock_gettime = const SYS_clock_gettime,
-    gettimeofday = const SYS_gettimeofday,
-    time = const SYS_time,
-    page = const ADDRESS,
-    readings = const offset_of!(Page, readings),
-    readings_max = const offset_of!(Page, readings_max),
-    monotonic = const offset_of!(Page, monotonic),
-    wall = const offset_of!(Page, wall),
-    steps = const offset_of!(Page, steps),
-    clock_time = const offset_of!(SharedClock, time),
-    clock_step = const offset_of!(SharedClock, step),
-);
-
-// SAFETY: the assembly above defines so many constant bytes.
-unsafe extern "C" {
-    #[link_name = "whitewater_simulated_vdso"]
-    safe static FUNCTIONS: [u8; 512];
-}
 
 pub struct Vdso {
     page: &'static Page,
     /// The new beginning of each function.
     patches: Vec<Patch>,
-    /// The offset of an instruction `syscall` in a changed vDSO.
+    /// The offset of an instruction that makes a call, in a changed vDSO.
     pub call_offset: u64,
-}
-
-/// Returns the code `mov eax, NUMBER; syscall; ret`.
-fn calling(number: i64) -> Vec<u8> {
-    [&[0xb8][..], &(number as u32).to_le_bytes(), &[0x0f, 0x05, 0xc3]].concat()
 }
 
 impl Vdso {
@@ -142,17 +91,8 @@ impl Vdso {
             }
         };
         page.steps.iter().zip(STEPS).for_each(|(shared, steps)| shared.store(steps, Relaxed));
-        let getcpu = vdso::offset_of(c"__vdso_getcpu")?;
-        let mut patches = vec![Patch { offset: getcpu, code: calling(SYS_getcpu) }];
-        for (number, (name, _)) in (0..).zip(CLOCKS) {
-            // movabs rax, ADDRESS; jmp rax
-            let code = [&[0x48, 0xb8][..], &(CODE + 128 * number).to_le_bytes(), &[0xff, 0xe0]].concat();
-            patches.push(Patch { offset: vdso::offset_of(name)?, code });
-        }
-        // push -ENOSYS; pop rax; ret
-        let code = vec![0x6a, -ENOSYS as u8, 0x58, 0xc3];
-        patches.extend(vdso::offset_of(c"__vdso_getrandom").map(|offset| Patch { offset, code }));
-        Ok(Vdso { page, patches, call_offset: getcpu + 5 })
+        let (patches, call_offset) = patches()?;
+        Ok(Vdso { page, patches, call_offset })
     }
 
     /// Changes the vDSO at this address of a traced process.
@@ -180,10 +120,4 @@ impl Vdso {
 /// Returns the true time of so many readings between two calls.
 pub fn time_of(readings: usize) -> i64 {
     STEPS[readings] * READING_TIME
-}
-
-/// Lets this process read the real time by calls, so that it needs no `rdtsc`.
-pub fn bypass() -> io::Result<()> {
-    let patch = |&(name, number)| Some(Patch { offset: vdso::offset_of(name).ok()?, code: calling(number) });
-    Mapping::own()?.apply(&Vec::from_iter(CLOCKS.iter().filter_map(patch)))
 }

@@ -5,8 +5,8 @@ use crate::{
     Clock, MEMORY_BYTES_MAX,
     calls::machine::{FREE_BYTES, JIFFY, RELEASE, VERSION},
     clock::SECOND,
-    kernel::{Kernel, machine::PROCESSORS, processor, storage::BLOCK_DEVICE},
-    linux,
+    cpu::cpuinfo,
+    kernel::{Kernel, machine::PROCESSORS, storage::BLOCK_DEVICE},
 };
 
 const FILE_SYSTEMS: &str =
@@ -31,33 +31,12 @@ fn memory() -> String {
     String::from_iter(lines) + "HugePages_Total:       0\nHugePages_Free:        0\n"
 }
 
-fn describe_cpu(cpu: u64) -> String {
-    let fields = [
-        ("processor\t", cpu.to_string()),
-        ("vendor_id\t", processor::VENDOR.to_owned()),
-        ("cpu family\t", processor::FAMILY.to_string()),
-        ("model\t\t", processor::MODEL.to_string()),
-        ("model name\t", processor::MODEL_NAME.to_owned()),
-        ("stepping\t", processor::STEPPING.to_string()),
-        ("cpu MHz\t\t", "2000.000".to_owned()),
-        ("physical id\t", "0".to_owned()),
-        ("siblings\t", PROCESSORS.to_string()),
-        ("core id\t\t", cpu.to_string()),
-        ("cpu cores\t", PROCESSORS.to_string()),
-        ("flags\t\t", processor::flags(linux::processor::cpuid).join(" ")),
-        ("bogomips\t", "4000.00".to_owned()),
-        ("clflush size\t", processor::LINE_BYTES.to_string()),
-        ("cache_alignment\t", processor::LINE_BYTES.to_string()),
-    ];
-    fields.map(|(name, value)| format!("{name}: {value}\n")).concat() + "\n"
-}
-
 impl Kernel {
     pub(super) fn file_of_machine(&mut self, parts: &[&str]) -> Option<String> {
         let uptime = self.time(Clock::Monotonic);
         Some(match parts {
             ["meminfo"] => memory(),
-            ["cpuinfo"] => (0..PROCESSORS).map(describe_cpu).collect(),
+            ["cpuinfo"] => (0..PROCESSORS).map(cpuinfo).collect(),
             ["stat"] => self.activity(uptime),
             ["vmstat"] => MEMORY_EVENTS.split_whitespace().map(|name| format!("{name} 0\n")).collect(),
             ["version"] => format!("Linux version {RELEASE} (whitewater@localhost) (simulated) {VERSION}\n"),

@@ -7,7 +7,7 @@ use crate::{
         machine::{JIFFY, RESIDENT_KIB},
     },
     kernel::{Kernel, Kind, machine::PROCESSORS, real_status},
-    linux::Tid,
+    linux::{Tid, page_bytes},
 };
 use std::{fs, path::Path};
 
@@ -18,7 +18,10 @@ const OF_STATUS: [&str; 14] = [
 ];
 const IO_COUNTERS: [&str; 7] =
     ["rchar", "wchar", "syscr", "syscw", "read_bytes", "write_bytes", "cancelled_write_bytes"];
-const RESIDENT_PAGES: i64 = RESIDENT_KIB / 4;
+
+fn resident_pages() -> u64 {
+    (RESIDENT_KIB as u64 * 1024) / page_bytes()
+}
 
 /// The numbers of the fields of `stat` in proc(5).
 mod field {
@@ -57,13 +60,13 @@ impl Kernel {
                     field::USER_TIME => process.map_or(0, |process| process.used / JIFFY).to_string(),
                     field::START_TIME => process.map_or(0, |process| process.started / JIFFY).to_string(),
                     field::VIRTUAL_BYTES => (RESIDENT_KIB << 10).to_string(),
-                    field::RESIDENT_PAGES => RESIDENT_PAGES.to_string(),
+                    field::RESIDENT_PAGES => resident_pages().to_string(),
                     _ => "0".to_owned(),
                 };
                 Vec::from_iter(real_status(tid)?.into_iter().enumerate().skip(1).map(show)).join(" ") + "\n"
             }
             "status" => status(tid, state)?,
-            "statm" => format!("{RESIDENT_PAGES} {RESIDENT_PAGES} 0 0 0 {RESIDENT_PAGES} 0\n"),
+            "statm" => format!("{0} {0} 0 0 0 {0} 0\n", resident_pages()),
             "limits" => process.map_or_else(Limits::default, |process| process.limits).table(),
             "io" => IO_COUNTERS.map(|name| format!("{name}: 0\n")).concat(),
             "cgroup" => "0::/\n".to_owned(),

@@ -3,13 +3,17 @@
 //! Libraries choose their code by the answers to `cpuid`, so a run would otherwise depend on the machine. Instructions
 //! whose results vary, such as `rdrand`, are left out. So are those that the real CPU lacks.
 
-use super::machine::PROCESSORS;
+use super::traps;
+use crate::{
+    cpu::cache::{CACHE_LEVELS, Cache, LINE_BYTES},
+    kernel::machine::PROCESSORS,
+};
 
-pub const VENDOR: &str = "GenuineIntel";
-pub const MODEL_NAME: &str = "Whitewater simulated CPU";
-pub const FAMILY: u32 = 6;
-pub const MODEL: u32 = 0x3c;
-pub const STEPPING: u32 = 4;
+const VENDOR: &str = "GenuineIntel";
+const MODEL_NAME: &str = "Whitewater simulated CPU";
+const FAMILY: u32 = 6;
+const MODEL: u32 = 0x3c;
+const STEPPING: u32 = 4;
 
 /// The registers `eax`, `ebx`, `ecx` and `edx`.
 pub type Answer = [u32; 4];
@@ -32,7 +36,6 @@ const LAST_OF_NAME: u32 = 0x8000_0004;
 const SECOND_CACHE: u32 = 0x8000_0006;
 const ADDRESS_BITS: u32 = 0x8000_0008;
 
-pub const LINE_BYTES: u32 = 64;
 const CORES: u32 = PROCESSORS as u32;
 
 /// The features in one register of one leaf: the bit of each, and its name in `/proc/cpuinfo`.
@@ -55,22 +58,6 @@ const FEATURES: [Features; 5] = [
     ] },
     Features { leaf: EXTENDED_FEATURES, register: ECX, bits: &[(0, "lahf_lm"), (5, "abm")] },
     Features { leaf: MORE_FEATURES, register: EBX, bits: &[(3, "bmi1"), (5, "avx2"), (8, "bmi2")] },
-];
-
-pub struct Cache {
-    /// 1 for data, 2 for instructions, and 3 for both.
-    pub kind: u32,
-    pub level: u32,
-    pub bytes: u32,
-    pub ways: u32,
-    pub sharing_cores: u32,
-}
-
-pub const CACHE_LEVELS: [Cache; 4] = [
-    Cache { kind: 1, level: 1, bytes: 32 << 10, ways: 8, sharing_cores: 1 },
-    Cache { kind: 2, level: 1, bytes: 32 << 10, ways: 8, sharing_cores: 1 },
-    Cache { kind: 3, level: 2, bytes: 256 << 10, ways: 8, sharing_cores: 1 },
-    Cache { kind: 3, level: 3, bytes: 8 << 20, ways: 16, sharing_cores: CORES },
 ];
 
 /// Returns the answer to `cpuid`. `real` asks the real CPU for a leaf and a subleaf.
@@ -108,8 +95,30 @@ pub fn describe(leaf: u32, subleaf: u32, real: impl Fn(u32, u32) -> Answer) -> A
     answer
 }
 
+/// Returns the part of `/proc/cpuinfo` for one CPU.
+pub fn cpuinfo(cpu: u64) -> String {
+    let fields = [
+        ("processor\t", cpu.to_string()),
+        ("vendor_id\t", VENDOR.to_owned()),
+        ("cpu family\t", FAMILY.to_string()),
+        ("model\t\t", MODEL.to_string()),
+        ("model name\t", MODEL_NAME.to_owned()),
+        ("stepping\t", STEPPING.to_string()),
+        ("cpu MHz\t\t", "2000.000".to_owned()),
+        ("physical id\t", "0".to_owned()),
+        ("siblings\t", PROCESSORS.to_string()),
+        ("core id\t\t", cpu.to_string()),
+        ("cpu cores\t", PROCESSORS.to_string()),
+        ("flags\t\t", flags(traps::cpuid).join(" ")),
+        ("bogomips\t", "4000.00".to_owned()),
+        ("clflush size\t", LINE_BYTES.to_string()),
+        ("cache_alignment\t", LINE_BYTES.to_string()),
+    ];
+    fields.map(|(name, value)| format!("{name}: {value}\n")).concat() + "\n"
+}
+
 /// Returns the names of the features that [`describe`] shows.
-pub fn flags(real: impl Fn(u32, u32) -> Answer) -> Vec<&'static str> {
+fn flags(real: impl Fn(u32, u32) -> Answer) -> Vec<&'static str> {
     FEATURES.iter().flat_map(|features| features.present(&real)).map(|(_, name)| name).collect()
 }
 

@@ -3,9 +3,9 @@
 //! Their bytes also occur inside other instructions and in tables between functions. So each match is checked by decoding
 //! its function from the start. The tables for unwinding the stack say where functions are, also in a file without symbols.
 
-use super::{Plain, elf::Elf};
+use crate::linux::{Plain, elf::Elf};
 use iced_x86::{Decoder, DecoderOptions, Mnemonic};
-use nix::libc::{Elf64_Phdr, PF_X, PT_GNU_EH_FRAME, memmem};
+use nix::libc::{Elf64_Phdr, PF_X, PT_GNU_EH_FRAME};
 use std::{fs::File, ops::Range, os::unix::fs::FileExt};
 
 /// Both instructions have these bytes after their prefixes. The next byte tells them from others.
@@ -18,9 +18,6 @@ const INDEX_HEADER_BYTES: usize = 12;
 const ENTRY_BYTES: usize = 8;
 /// The place of the function's address in a frame description. The function's length follows.
 const FUNCTION_FIELD: u64 = 8;
-/// A library with this message hashes its own code, and ends the program if that has changed: "FIPS integrity test
-/// failed". It is stored backwards, so that the program with the simulator does not have it, too.
-const REVERSED_SELF_TEST: &[u8] = b"deliaf tset ytirgetni SPIF";
 /// Code is searched in blocks of this size, which stay in the CPU's cache and need no new pages.
 const BLOCK_BYTES: u64 = 128 << 10;
 
@@ -50,18 +47,6 @@ fn matches(code: &[u8]) -> Vec<usize> {
     let tested = code.len().saturating_sub(1) / 8 * 8;
     let positions = blocks.into_iter().flat_map(|block| 8 * block..8 * block + 8).chain(tested..code.len());
     positions.filter(|at| code[*at..].starts_with(&OPCODE) && code.get(at + 2) >= Some(&OPERAND_BYTE_MIN)).collect()
-}
-
-/// Returns whether a file with these bytes would notice a change of its code.
-pub fn tests_itself(bytes: &[u8]) -> bool {
-    let message = Vec::from_iter(std::hint::black_box(REVERSED_SELF_TEST).iter().rev().copied());
-    contains(bytes, &message)
-}
-
-/// The C library searches quickly, also in a build without optimization.
-pub(super) fn contains(bytes: &[u8], text: &[u8]) -> bool {
-    // SAFETY: the function reads only the two slices.
-    !unsafe { memmem(bytes.as_ptr().cast(), bytes.len(), text.as_ptr().cast(), text.len()) }.is_null()
 }
 
 /// Returns whether one of the instructions begins at or before a position of a function, and covers it.
@@ -121,11 +106,6 @@ impl Elf<'_> {
         let function = start..start.checked_add_signed(length.into())?;
         // With another encoding, the field would not lead back to the function.
         (field.wrapping_add_signed(distance.into()) == start && function.contains(&address)).then_some(function)
-    }
-
-    fn tests_itself(&self) -> bool {
-        let mut contents = self.loaded().filter_map(|segment| self.bytes(segment.p_offset, segment.p_filesz));
-        contents.any(|bytes| tests_itself(&bytes))
     }
 }
 

@@ -1,13 +1,19 @@
 //! Finds the instructions of a function that can have a breakpoint. One at any other byte would change the program.
 
-use super::rdrand::contains;
-use crate::guest::Places;
+use crate::{guest::Places, linux::elf::contains};
 use iced_x86::{Decoder, DecoderOptions, FlowControl, Instruction, Mnemonic, OpKind};
+use nix::libc::SI_KERNEL;
 use std::ops::Range;
 
-pub const INT3: u8 = 0xcc;
-pub const PAUSE: [u8; 2] = [0xf3, 0x90];
-const SYSCALL: [u8; 2] = [0x0f, 0x05];
+/// `int3`.
+pub const BREAKPOINT: [u8; 1] = [0xcc];
+/// The `si_code` of a hit, and the bytes by which the thread is then past the breakpoint.
+pub const BREAKPOINT_CODE: i32 = SI_KERNEL;
+pub const BREAKPOINT_ADVANCE: u64 = 1;
+const PAUSE: [u8; 2] = [0xf3, 0x90];
+pub const HINT_BYTES: u64 = PAUSE.len() as u64;
+/// `syscall`.
+pub const CALL: [u8; 2] = [0x0f, 0x05];
 
 /// Returns offsets in a file, for the function at these offsets.
 pub fn places(file: &[u8], function: &Range<u64>, sort: Places) -> Vec<u64> {
@@ -25,7 +31,7 @@ pub fn places(file: &[u8], function: &Range<u64>, sort: Places) -> Vec<u64> {
         }
     }
     // The simulator lets a thread repeat its `syscall`, and expects no other stop then.
-    let is_fit = |rest: &[u8]| rest[0] != INT3 && !rest.starts_with(&SYSCALL);
+    let is_fit = |rest: &[u8]| !rest.starts_with(&BREAKPOINT) && !rest.starts_with(&CALL);
     places.retain(|place| function.contains(place) && is_fit(&file[*place as usize..]));
     places.sort_unstable();
     places.dedup();
