@@ -9,22 +9,19 @@
 pub const COUNTER: u64 = 24;
 pub const TIMES: u64 = COUNTER + 8;
 
-#[cfg(target_arch = "x86_64")]
-std::arch::global_asm!(include_str!("clock_code_x86_64.s"), options(raw));
-
 /// Returns the code for this processor, if there is any.
-#[cfg(target_arch = "x86_64")]
+#[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
 pub fn code() -> Option<&'static [u8]> {
     unsafe extern "C" {
         static WHITEWATER_CLOCK: u8;
         static WHITEWATER_CLOCK_END: u8;
     }
     let (start, end) = (&raw const WHITEWATER_CLOCK, &raw const WHITEWATER_CLOCK_END);
-    // SAFETY: `clock_code_x86_64.s` places both symbols around the code, in memory that is never written.
+    // SAFETY: the assembly in `cpu/` places both symbols around the code, in memory that is never written.
     Some(unsafe { std::slice::from_raw_parts(start, end.addr() - start.addr()) })
 }
 
-#[cfg(not(target_arch = "x86_64"))]
+#[cfg(not(any(target_arch = "x86_64", target_arch = "aarch64")))]
 pub fn code() -> Option<&'static [u8]> {
     None
 }

@@ -6,6 +6,7 @@
 pub mod allocator;
 pub mod before_exec;
 pub mod clock_code;
+pub mod cpu;
 pub mod forked;
 pub mod interface;
 pub mod packet;

@@ -1,5 +1,6 @@
 //! The requests of ptrace(2). Those of `nix` cannot pass on real-time signals, which C libraries and JVMs use.
 
+use crate::cpu::register;
 use nix::{errno::Errno, libc};
 use std::{mem, ptr};
 
@@ -81,15 +82,24 @@ impl Tracee {
         self.request(libc::PTRACE_LISTEN, 0, 0)
     }
 
-    pub fn registers(self) -> nix::Result<[i64; 27]> {
-        let mut registers = [0; 27];
-        let mut room = libc::iovec { iov_base: registers.as_mut_ptr().cast(), iov_len: size_of_val(&registers) };
-        self.request(libc::PTRACE_GETREGSET, libc::NT_PRSTATUS.into(), &raw mut room as i64)?;
+    pub fn registers(self) -> nix::Result<[i64; register::COUNT]> {
+        let mut registers = [0; register::COUNT];
+        self.transfer(libc::PTRACE_GETREGSET, &mut registers)?;
         Ok(registers)
     }
 
     pub fn set_register(self, position: usize, value: i64) -> nix::Result<()> {
-        self.request(libc::PTRACE_POKEUSER, 8 * position as i64, value)
+        if register::CAN_BE_POKED {
+            return self.request(libc::PTRACE_POKEUSER, 8 * position as i64, value);
+        }
+        let mut registers = self.registers()?;
+        registers[position] = value;
+        self.transfer(libc::PTRACE_SETREGSET, &mut registers)
+    }
+
+    fn transfer(self, request: impl Into<i64>, registers: &mut [i64]) -> nix::Result<()> {
+        let mut room = libc::iovec { iov_base: registers.as_mut_ptr().cast(), iov_len: size_of_val(registers) };
+        self.request(request, libc::NT_PRSTATUS.into(), &raw mut room as i64)
     }
 
     pub fn read(self, address: i64, words: &mut [i64]) -> nix::Result<()> {
@@ -103,7 +113,7 @@ impl Tracee {
     }
 
     fn request(self, request: impl Into<i64>, address: i64, data: i64) -> nix::Result<()> {
-        // SAFETY: only `registers` and `read` let the kernel write to this process, and they pass room for it.
+        // SAFETY: only `transfer` and `read` let the kernel write to this process, and they pass room for it.
         Errno::result(unsafe { libc::syscall(libc::SYS_ptrace, request.into(), i64::from(self.0), address, data) })
             .map(drop)
     }

@@ -13,15 +13,7 @@ use std::{
     ptr::NonNull,
 };
 
-/// The functions that read the time, each with the system call that does the same.
-#[cfg(target_arch = "x86_64")]
-pub const CLOCKS: &[(&CStr, libc::c_long)] = &[
-    (c"__vdso_clock_gettime", libc::SYS_clock_gettime),
-    (c"__vdso_gettimeofday", libc::SYS_gettimeofday),
-    (c"__vdso_time", libc::SYS_time),
-];
-#[cfg(not(target_arch = "x86_64"))]
-pub const CLOCKS: &[(&CStr, libc::c_long)] = &[];
+pub use crate::cpu::{CLOCKS, jump};
 
 /// New code for an offset in the vDSO, or in another file.
 #[derive(Clone)]

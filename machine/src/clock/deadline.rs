@@ -8,18 +8,15 @@ use super::{
     wall_ns,
 };
 use nix::{libc, time::ClockId};
+use whitewater_linux::cpu::{
+    CALL_BYTES,
+    register::{ARGUMENTS, INSTRUCTION, NUMBER, REPLACED, RESULT, STACK},
+};
 
 const SECOND_NS: i64 = 1_000_000_000;
 
-// Positions in `struct user_regs_struct` of x86-64.
-const ARGUMENTS: [usize; 6] = [14, 13, 12, 7, 9, 8];
-const RESULT: usize = 10;
-const NUMBER: usize = 15;
-const INSTRUCTION: usize = 16;
-const STACK: usize = 19;
 /// A function may use this much below its stack pointer.
 const RED_ZONE_BYTES: i64 = 128;
-const SYSCALL_BYTES: i64 = 2;
 
 /// Results with which the kernel repeats a call after a stop: with the deadline that it has noted, and from the start.
 const ERESTART_RESTARTBLOCK: i64 = -516;
@@ -31,6 +28,8 @@ pub(super) struct Deadline {
     clock: ClockId,
     address: i64,
     time_ns: i64,
+    /// The value that the result replaces, and that a repetition needs.
+    replaced: i64,
 }
 
 impl Deadline {
@@ -65,7 +64,7 @@ impl Deadline {
             thread.write(copy, words).ok()?;
             thread.set_register(ARGUMENTS[call.deadline], copy).ok()?;
         }
-        Some(Deadline { call, clock, address, time_ns })
+        Some(Deadline { call, clock, address, time_ns, replaced: registers[REPLACED] })
     }
 
     /// Completes the call after which a thread has stopped, or repeats it if the node's clock has not reached the deadline.
@@ -74,8 +73,8 @@ impl Deadline {
         if registers[RESULT] == ERESTART_RESTARTBLOCK {
             thread.set_register(RESULT, ERESTARTNOHAND)?;
         } else if registers[RESULT] == self.call.timeout() && times.is_early(self.clock, self.time_ns) {
-            thread.set_register(RESULT, registers[NUMBER])?;
-            thread.set_register(INSTRUCTION, registers[INSTRUCTION] - SYSCALL_BYTES)?;
+            thread.set_register(RESULT, self.replaced)?;
+            thread.set_register(INSTRUCTION, registers[INSTRUCTION] - CALL_BYTES)?;
         }
         thread.set_register(ARGUMENTS[self.call.deadline], self.address)
     }

@@ -25,7 +25,7 @@ use simulator::{RIGHT_RATE, Relation};
 use whitewater_linux::{forked, tracee};
 
 /// Whether the harness can change clocks on this processor.
-pub const IS_SUPPORTED: bool = cfg!(target_arch = "x86_64");
+pub const IS_SUPPORTED: bool = cfg!(any(target_arch = "x86_64", target_arch = "aarch64"));
 
 /// Returns the time of the wall clock, in ns.
 pub fn wall_ns() -> i64 {

@@ -1,4 +1,4 @@
-//! The system calls of x86-64 that take a deadline, and a seccomp filter that stops a thread before them.
+//! The system calls that take a deadline, and a seccomp filter that stops a thread before them.
 
 use nix::libc;
 use whitewater_linux::seccomp::{Action, Condition, Filter, Rule};

@@ -3,7 +3,7 @@
 use super::{RIGHT_RATE, Relation, read_ns};
 use nix::time::ClockId;
 
-/// The clocks that share a relation, which applies to the first one. `x86_64.s` has their numbers as bits.
+/// The clocks that share a relation, which applies to the first one. The assembly has their numbers as bits.
 const WALL: &[ClockId] =
     &[ClockId::CLOCK_REALTIME, ClockId::CLOCK_REALTIME_COARSE, ClockId::CLOCK_REALTIME_ALARM, ClockId::CLOCK_TAI];
 const MONOTONIC: &[ClockId] = &[
@@ -16,7 +16,7 @@ const MONOTONIC: &[ClockId] = &[
 /// How often a wait looks at a slow clock at most. It can end that much too late when the clock is mended.
 const LOOK_AGAIN_NS: i64 = 10_000_000;
 
-/// `x86_64.s` reads the fields in this order.
+/// The assembly reads the fields in this order.
 #[derive(Clone, Copy)]
 pub(super) struct Times {
     /// The counter of `code.rs`. It is even.

@@ -3,24 +3,25 @@
 //! The methods that concern other processes allocate no memory, so that the tracer can call them.
 
 use super::times::Times;
-use std::{io, ops::Range};
+use std::{
+    io,
+    ops::Range,
+    sync::atomic::{Ordering, fence},
+};
 use whitewater_linux::{
     clock_code::{COUNTER, TIMES, code},
+    cpu::JUMP_BYTES_MAX,
     vdso::{self, CLOCKS, Mapping, Patch},
 };
-
-/// The instruction `jmp` with a distance of 32 bits, which counts from its end.
-const JUMP: u8 = 0xe9;
-const JUMP_BYTES: usize = 5;
 
 /// The changes to the vDSO.
 pub(super) struct Vdso {
     /// The offset of our code, behind everything that programs use.
     room: u64,
     /// Our code, and then the jumps to it. The last one tells whether a process has all of them.
-    patches: [Patch; 4],
+    patches: Vec<Patch>,
     /// The bytes that the last patch replaces.
-    original: [u8; JUMP_BYTES],
+    original: [u8; JUMP_BYTES_MAX],
 }
 
 impl Vdso {
@@ -35,16 +36,13 @@ impl Vdso {
         if room + code.len() as u64 > unused.end {
             return Err(io::Error::other("the code with which processes read the time has no room for a change"));
         }
-        let jump = |place: usize| -> io::Result<Patch> {
-            let offset = vdso::offset_of(CLOCKS[place].0)?;
-            // Our code begins with the offsets of its functions.
-            let target = room + u64::from_le_bytes(code.as_chunks().0[place]);
-            let distance = (target - offset - JUMP_BYTES as u64) as u32;
-            Ok(Patch { offset, code: [&[JUMP][..], &distance.to_le_bytes()].concat() })
-        };
-        let patches = [Patch { offset: room, code: code.to_vec() }, jump(2)?, jump(1)?, jump(0)?];
-        let mut original = [0; JUMP_BYTES];
-        Mapping::own()?.read(patches[3].offset, &mut original)?;
+        let mut patches = vec![Patch { offset: room, code: code.to_vec() }];
+        // Our code begins with the offsets of its functions.
+        for (name, target) in CLOCKS.into_iter().zip(code.as_chunks().0).rev() {
+            patches.push(vdso::jump(vdso::offset_of(name)?, room + u64::from_le_bytes(*target))?);
+        }
+        let mut original = [0; JUMP_BYTES_MAX];
+        Mapping::own()?.read(patches[CLOCKS.len()].offset, &mut original)?;
         Ok(Vdso { room, patches, original })
     }
 
@@ -54,11 +52,11 @@ impl Vdso {
     }
 
     fn has_jumps(&self, mapping: &Mapping) -> io::Result<bool> {
-        let [.., last] = &self.patches;
-        let mut bytes = [0; JUMP_BYTES];
+        let last = &self.patches[CLOCKS.len()];
+        let mut bytes = [0; JUMP_BYTES_MAX];
         mapping.read(last.offset, &mut bytes)?;
         match bytes {
-            _ if bytes == *last.code => Ok(true),
+            _ if bytes.starts_with(&last.code) => Ok(true),
             _ if bytes == self.original => Ok(false),
             _ => Err(io::ErrorKind::InvalidData.into()),
         }
@@ -66,10 +64,10 @@ impl Vdso {
 
     /// Returns the addresses at which no thread may be when the code is replaced. It would continue in the middle of a
     /// new instruction.
-    pub fn replaced(&self, pid: u32) -> io::Result<[Range<u64>; 3]> {
+    pub fn replaced(&self, pid: u32) -> io::Result<[Range<u64>; CLOCKS.len()]> {
         let start = vdso::address_in(pid)?;
-        let [_, jumps @ ..] = &self.patches;
-        Ok(jumps.each_ref().map(|jump| start + jump.offset + 1..start + jump.offset + JUMP_BYTES as u64))
+        let inside = |jump: &Patch| start + jump.offset + 1..start + jump.offset + jump.code.len() as u64;
+        Ok(std::array::from_fn(|place| inside(&self.patches[1 + place])))
     }
 
     /// Makes a process read these times.
@@ -101,6 +99,8 @@ impl Parameters {
 
     pub fn write(&self, times: &Times) -> io::Result<()> {
         self.mapping.write(self.code + TIMES, times.encode().as_flattened())?;
+        // Other processors must see the times before the counter.
+        fence(Ordering::Release);
         self.mapping.write(self.code + COUNTER, &times.counter.to_ne_bytes())
     }
 }
