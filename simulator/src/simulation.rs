@@ -95,11 +95,11 @@ impl Simulation {
 
     /// As [`run_with_stacks`](Simulation::run_with_stacks), and can look into the code of the programs.
     #[doc(hidden)]
-    #[cfg_attr(not(target_arch = "x86_64"), allow(unused_variables))]
+    #[cfg_attr(not(any(target_arch = "x86_64", target_arch = "aarch64")), allow(unused_variables))]
     pub fn run_with_probes(&self, used: Option<&mut UsedFiles>, probes: &Probes) -> io::Result<Probed> {
-        #[cfg(target_arch = "x86_64")]
+        #[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
         return crate::kernel::run(self, used, probes);
-        #[cfg(not(target_arch = "x86_64"))]
-        Err(io::Error::other("the simulator needs an x86-64 CPU"))
+        #[cfg(not(any(target_arch = "x86_64", target_arch = "aarch64")))]
+        Err(io::Error::other("the simulator needs an x86-64 or aarch64 CPU"))
     }
 }

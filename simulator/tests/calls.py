@@ -21,11 +21,52 @@ import threading
 import time
 
 libc = ctypes.CDLL(None, use_errno=True)
-libc.syscall.restype = ctypes.c_long
+libc.syscall.restype = libc.time.restype = ctypes.c_long
 LONG = 60
-UNSHARE = 272
 CLONE_NEWUSER = 0x10000000
 MILLISECOND = struct.pack("qq", 0, 1_000_000)
+# The numbers of calls on x86-64 and on aarch64. Where one is missing, the C library has a function of that name.
+NUMBERS = {
+    "connect": (42, 203),
+    "futex": (202, 98),
+    "getdents64": (217, 61),
+    "getxattr": (191, 8),
+    "io_cancel": (210, 3),
+    "io_destroy": (207, 1),
+    "io_getevents": (208, 4),
+    "io_pgetevents": (333, 292),
+    "io_setup": (206, 0),
+    "io_submit": (209, 2),
+    "listxattr": (194, 11),
+    "msgctl": (71, 187),
+    "msgget": (68, 186),
+    "msgrcv": (70, 188),
+    "msgsnd": (69, 189),
+    "nanosleep": (35, 101),
+    "pause": (34, None),
+    "poll": (7, None),
+    "ppoll": (271, 73),
+    "prctl": (157, 167),
+    "read": (0, 63),
+    "rt_sigsuspend": (130, 133),
+    "semctl": (66, 191),
+    "semget": (64, 190),
+    "semop": (65, 193),
+    "semtimedop": (220, 192),
+    "signalfd4": (289, 74),
+    "tee": (276, 77),
+    "time": (201, None),
+    "timer_create": (222, 107),
+    "timer_delete": (226, 111),
+    "timer_gettime": (224, 108),
+    "timer_settime": (223, 110),
+    "timerfd_create": (283, 85),
+    "timerfd_gettime": (287, 87),
+    "timerfd_settime": (286, 86),
+    "unshare": (272, 97),
+    "vmsplice": (278, 75),
+}
+PROCESSOR = ["x86_64", "aarch64"].index(os.uname().machine)
 
 
 def show(function, *arguments):
@@ -36,8 +77,10 @@ def show(function, *arguments):
     print(sys._getframe(1).f_lineno, result)
 
 
-def call(number, *arguments):
-    result = libc.syscall(number, *(ctypes.c_long(it) if isinstance(it, int) else it for it in arguments))
+def call(name, *arguments):
+    number = NUMBERS[name][PROCESSOR]
+    values = [ctypes.c_long(it) if isinstance(it, int) else it for it in arguments]
+    result = getattr(libc, name)(*values) if number is None else libc.syscall(number, *values)
     if result < 0:
         raise OSError(ctypes.get_errno(), "")
     return result
@@ -178,7 +221,7 @@ def datagrams():
     two.close()
     show(one.send, b"a")
     show(one.recv, 1)
-    print(one.getsockname()[0], call(42, one.fileno(), bytes(16), 16), one.getsockname()[0])
+    print(one.getsockname()[0], call("connect", one.fileno(), bytes(16), 16), one.getsockname()[0])
 
 
 def readiness():
@@ -204,7 +247,7 @@ def readiness():
     os.close(closed := os.dup(0))
     show(events, closed)
     show(select.select, [closed], [], [])
-    show(call, 271, 0, 0, ctypes.create_string_buffer(MILLISECOND), 0, 8)
+    show(call, "ppoll", 0, 0, ctypes.create_string_buffer(MILLISECOND), 0, 8)
     for flag in [0, os.EFD_SEMAPHORE]:
         counter = os.eventfd(2, os.EFD_NONBLOCK | flag)
         show(os.read, counter, 4)
@@ -217,36 +260,36 @@ def readiness():
 def futexes():
     memory = mmap.mmap(-1, 4096)
     word, other = (ctypes.byref(ctypes.c_int.from_buffer(memory, at)) for at in [0, 4])
-    show(call, 202, word, 0, 1, 0)
-    show(call, 202, word, 0, 0, MILLISECOND)
-    show(call, 202, word, 9, 0, MILLISECOND, 0, 1)
-    show(call, 202, word, 9, 0, 0, 0, 0)
-    show(call, 202, word, 1, 1)
-    pid = child(lambda: call(202, word, 9, 0, 0, 0, 2))
-    while call(202, word, 4, 0, 1, other, 0) == 0:
+    show(call, "futex", word, 0, 1, 0)
+    show(call, "futex", word, 0, 0, MILLISECOND)
+    show(call, "futex", word, 9, 0, MILLISECOND, 0, 1)
+    show(call, "futex", word, 9, 0, 0, 0, 0)
+    show(call, "futex", word, 1, 1)
+    pid = child(lambda: call("futex", word, 9, 0, 0, 0, 2))
+    while call("futex", word, 4, 0, 1, other, 0) == 0:
         os.sched_yield()
     for place, bits in [(word, 2), (other, 1), (other, 2)]:
-        show(call, 202, place, 10, 1, 0, 0, bits)
+        show(call, "futex", place, 10, 1, 0, 0, bits)
     print(os.waitpid(pid, 0)[1])
 
 
 def timers():
     start = time.monotonic(), time.time()
     time.sleep(0.03)
-    print(time.monotonic() - start[0] >= 0.03, time.time() - start[1] >= 0.029, abs(call(201, 0) - start[1]) < LONG)
-    show(call, 35, struct.pack("qq", 0, 10**9), 0)
+    print(time.monotonic() - start[0] >= 0.03, time.time() - start[1] >= 0.029, abs(call("time", 0) - start[1]) < LONG)
+    show(call, "nanosleep", struct.pack("qq", 0, 10**9), 0)
     show(time.clock_gettime, 77)
     print(signal.alarm(9000), signal.alarm(0) // 1001, signal.getitimer(signal.ITIMER_REAL))
-    timer, times = call(283, time.CLOCK_MONOTONIC, 0), (ctypes.c_long * 4)()
+    timer, times = call("timerfd_create", time.CLOCK_MONOTONIC, 0), (ctypes.c_long * 4)()
     show(events, timer)
-    call(286, timer, 0, MILLISECOND * 2, 0)
+    call("timerfd_settime", timer, 0, MILLISECOND * 2, 0)
     time.sleep(0.01)
-    print(os.eventfd_read(timer) >= 10, os.eventfd_read(timer) >= 1, call(287, timer, times), times[:2])
+    print(os.eventfd_read(timer) >= 10, os.eventfd_read(timer) >= 1, call("timerfd_gettime", timer, times), times[:2])
     signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGALRM])
-    call(222, time.CLOCK_REALTIME, 0, times)
-    call(223, times[0], 0, bytes(16) + MILLISECOND, 0)
-    print(signal.sigwaitinfo([signal.SIGALRM]).si_code, call(226, times[0]))
-    show(call, 224, times[0], times)
+    call("timer_create", time.CLOCK_REALTIME, 0, times)
+    call("timer_settime", times[0], 0, bytes(16) + MILLISECOND, 0)
+    print(signal.sigwaitinfo([signal.SIGALRM]).si_code, call("timer_delete", times[0]))
+    show(call, "timer_gettime", times[0], times)
 
 
 def signals():
@@ -254,23 +297,23 @@ def signals():
     reader, writer = os.pipe()
     buffer, long = ctypes.create_string_buffer(8), struct.pack("qq", LONG, 0)
     signal.setitimer(signal.ITIMER_REAL, 0.005, 0.005)
-    show(call, 0, reader, buffer, 1)
+    show(call, "read", reader, buffer, 1)
     signal.siginterrupt(signal.SIGALRM, False)
-    for arguments in [(34,), (35, long, 0), (7, 0, 0, -1)]:
+    for arguments in [("pause",), ("nanosleep", long, 0), ("poll", 0, 0, -1)]:
         show(call, *arguments)
     soon(os.write, writer, b"a")
-    show(call, 0, reader, buffer, 1)
+    show(call, "read", reader, buffer, 1)
     signal.signal(signal.SIGALRM, signal.SIG_IGN)
-    show(call, 7, 0, 0, 30)
+    show(call, "poll", 0, 0, 30)
     signal.setitimer(signal.ITIMER_REAL, 0)
     signal.signal(signal.SIGUSR1, lambda *_: print("handled"))
     signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGUSR1])
-    for arguments in [(130, bytes(8), 8), (271, 0, 0, 0, bytes(8), 8)]:
+    for arguments in [("rt_sigsuspend", bytes(8), 8), ("ppoll", 0, 0, 0, bytes(8), 8)]:
         soon(signal.pthread_kill, threading.get_ident(), signal.SIGUSR1)
         show(call, *arguments)
     show(signal.pthread_sigmask, signal.SIG_BLOCK, [])
     show(signal.sigtimedwait, [signal.SIGUSR1], 0.002)
-    file = call(289, -1, struct.pack("q", 1 << signal.SIGUSR1 - 1), 8, 0)
+    file = call("signalfd4", -1, struct.pack("q", 1 << signal.SIGUSR1 - 1), 8, 0)
     soon(signal.pthread_kill, threading.get_ident(), signal.SIGUSR1)
     print(events(file, select.POLLIN), os.read(file, 128)[0], events(file))
 
@@ -288,7 +331,7 @@ def processes():
     print(os.waitpid(child(lambda: soon(ctypes.string_at, 1).join()), 0)[1] & 127)
     print(subprocess.check_output("yes | head -c 300000 | wc -c; timeout 0.01 sleep 60; echo $?", shell=True))
     one, two = connected()
-    os.waitpid(child(lambda: (child(lambda: (call(157, 1, 9), one.send(b"a"), signal.pause())), two.recv(1))), 0)
+    os.waitpid(child(lambda: (child(lambda: (call("prctl", 1, 9), one.send(b"a"), signal.pause())), two.recv(1))), 0)
     one.close()
     show(two.recv, 1)
     print(len(os.sched_getaffinity(0)) > 0, os.sysconf("SC_PHYS_PAGES") > 0, os.times().elapsed > 0, len(os.urandom(5)))
@@ -306,14 +349,14 @@ def locks():
             print("unlocking")
             lock(file, fcntl.LOCK_UN)
             os.waitpid(pid, 0)
-    semaphores, queue = call(64, 0, 1, 0o600), call(68, 0, 0o600)
+    semaphores, queue = call("semget", 0, 1, 0o600), call("msgget", 0, 0o600)
     down, up = (struct.pack("hhh", 0, change, 0) for change in [-1, 1])
-    show(call, 220, semaphores, down, 1, MILLISECOND)
-    soon(call, 65, semaphores, up, 1)
-    show(call, 65, semaphores, down, 1)
-    soon(call, 69, queue, struct.pack("q3s", 1, b"abc"), 3, 0)
-    show(call, 70, queue, ctypes.create_string_buffer(16), 8, 0, 0)
-    print(call(66, semaphores, 0, 0), call(71, queue, 0, 0))
+    show(call, "semtimedop", semaphores, down, 1, MILLISECOND)
+    soon(call, "semop", semaphores, up, 1)
+    show(call, "semop", semaphores, down, 1)
+    soon(call, "msgsnd", queue, struct.pack("q3s", 1, b"abc"), 3, 0)
+    show(call, "msgrcv", queue, ctypes.create_string_buffer(16), 8, 0, 0)
+    print(call("semctl", semaphores, 0, 0), call("msgctl", queue, 0, 0))
 
 
 def require(function, *arguments):
@@ -328,7 +371,8 @@ def require(function, *arguments):
 
 
 def requests():
-    setup, destroy, get_events, submit, cancel, get_events_with_mask = 206, 207, 208, 209, 210, 333
+    setup, destroy, submit, cancel = "io_setup", "io_destroy", "io_submit", "io_cancel"
+    get_events, get_events_with_mask = "io_getevents", "io_pgetevents"
     read, write, sync, sync_data, read_vectors, write_vectors = 0, 1, 2, 3, 7, 8
     context, results, kept = ctypes.c_long(), (ctypes.c_long * 64)(), []
 
@@ -416,8 +460,8 @@ def attributes():
         show(os.setxattr, "a", *arguments)
     os.setxattr("b", "user.long", b"abc")
     for room in [0, 2, 3]:
-        show(call, 191, b"a", b"user.long", ctypes.create_string_buffer(3), room)
-    show(call, 194, b"a", ctypes.create_string_buffer(3), 3)
+        show(call, "getxattr", b"a", b"user.long", ctypes.create_string_buffer(3), room)
+    show(call, "listxattr", b"a", ctypes.create_string_buffer(3), 3)
     os.rename("a", "c")
     print(names("c"), os.unlink("b"), os.unlink("c"), names(file), names(os.open("c", os.O_CREAT)))
     # The simulator frees the attributes of deleted files from time to time, but not those of open ones.
@@ -431,7 +475,7 @@ def pipes():
     (source, feed), (drain, target) = os.pipe(), os.pipe()
     text = ctypes.create_string_buffer(b"abcdef")
     parts = (ctypes.c_long * 4)(ctypes.addressof(text), 2, ctypes.addressof(text) + 3, 3)
-    tee, vmsplice, file = 276, 278, os.open("a", os.O_RDWR | os.O_CREAT)
+    tee, vmsplice, file = "tee", "vmsplice", os.open("a", os.O_RDWR | os.O_CREAT)
     show(call, tee, source, target, 9, os.SPLICE_F_NONBLOCK)
     show(call, vmsplice, source, parts, 2, os.SPLICE_F_NONBLOCK)
     for arguments in [(tee, source, feed, 1, 0), (tee, file, target, 1, 0), (vmsplice, file, parts, 2, 0)]:
@@ -502,7 +546,7 @@ def listings():
     print(sorted(names) == sorted(set(os.listdir()) - {"folder", "link"}), len(os.listdir()))
     buffer = ctypes.create_string_buffer(4096)
     for path, size in [("folder", 8), ("folder", 4096), ("file-0", 4096)]:
-        show(call, 217, os.open(path, os.O_RDONLY), buffer, size)
+        show(call, "getdents64", os.open(path, os.O_RDONLY), buffer, size)
     # Each entry is listed once, although the earlier ones are gone by then.
     print(len([os.unlink(it) for it in os.scandir() if it.is_file()]), sorted(os.listdir()))
 
@@ -524,7 +568,7 @@ def files():
     show(os.fsync, os.pipe()[0])
     show(os.fstat, 999)
     # A new user namespace knows no owner of a file.
-    os.waitpid(child(lambda: (show(call, UNSHARE, CLONE_NEWUSER), print(os.fstat(file).st_uid))), 0)
+    os.waitpid(child(lambda: (show(call, "unshare", CLONE_NEWUSER), print(os.fstat(file).st_uid))), 0)
     for _ in range(2):
         show(os.mkdir, "d/")
         show(os.link, "a", "d/b")

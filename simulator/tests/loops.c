@@ -1,6 +1,5 @@
 // Loops of each kind that the simulator has to recognize. The argument names one.
 #define _GNU_SOURCE
-#include <cpuid.h>
 #include <dirent.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -14,7 +13,25 @@
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
+
+#ifdef __x86_64__
+#include <cpuid.h>
 #include <x86intrin.h>
+#define spin_hint _mm_pause
+#define LEAVE_REMAINS(count) __asm__ volatile("mov %0, %%r11; mov $0, %%r11b" : : "r"(count) : "r11")
+
+static long cycles(void) { return __rdtsc(); }
+#else
+#define spin_hint() __asm__ volatile("yield")
+#define LEAVE_REMAINS(count) __asm__ volatile("mov x11, %0" : : "r"(count) : "x11")
+
+// Counts at 2 GHz, as the simulated x86-64 does.
+static long cycles(void) {
+    long count, frequency;
+    __asm__ volatile("mrs %0, cntvct_el0; mrs %1, cntfrq_el0" : "=r"(count), "=r"(frequency));
+    return count * (2000000000 / frequency);
+}
+#endif
 
 static volatile int done;
 static volatile long shared_rounds;
@@ -27,8 +44,6 @@ static long now(void) {
     clock_gettime(CLOCK_MONOTONIC, &time);
     return time.tv_sec * 1000000000 + time.tv_nsec;
 }
-
-static long cycles(void) { return __rdtsc(); }
 
 static void *finish(void *delay_ms) {
     usleep((long)delay_ms * 1000);
@@ -66,7 +81,7 @@ static long count_in_32_bits(void) {
 // The upper bytes of a register keep a part of the count, as in code without optimization.
 static long count_with_remains(void) {
     long rounds = 0;
-    for (finish_after(20); !done; rounds++) __asm__ volatile("mov %0, %%r11; mov $0, %%r11b" : : "r"(rounds) : "r11");
+    for (finish_after(20); !done; rounds++) LEAVE_REMAINS(rounds);
     return rounds;
 }
 
@@ -121,7 +136,7 @@ static long count_with_spinlock(void) {
 static long count_with_inner_loop(void) {
     long rounds = 0;
     for (finish_after(20); !done; rounds++)
-        for (int index = 0; index < 100; index++) _mm_pause();
+        for (int index = 0; index < 100; index++) spin_hint();
     return rounds;
 }
 
@@ -153,7 +168,7 @@ static long delay(void) {
 static long estimate(long (*read)(void), long length) {
     long rounds = 0, goal = 30, start = read();
     for (;;) {
-        for (; rounds < goal; rounds++) _mm_pause();
+        for (; rounds < goal; rounds++) spin_hint();
         long spent = read() - start;
         if (spent >= length) return rounds;
         goal = rounds * length / (spent + 1) + 1;
@@ -313,6 +328,7 @@ static long watch_cycles(void) {
 
 // A loop that draws numbers from the CPU, if that says that it has them.
 
+#ifdef __x86_64__
 __attribute__((target("rdrnd"))) static long draw_from_cpu(void) {
     unsigned long long number, sum = 0;
     unsigned short small;
@@ -325,6 +341,14 @@ __attribute__((target("rdrnd"))) static long draw_from_cpu(void) {
     }
     return sum;
 }
+#else
+// The simulator answers for `rndr` on any CPU.
+static long draw_from_cpu(void) {
+    long number;
+    __asm__ volatile("mrs %0, s3_3_c2_c4_0" : "=r"(number) : : "cc");
+    return number;
+}
+#endif
 
 // A loop that cannot be recognized.
 

@@ -124,7 +124,8 @@ def limits():
 
 
 def fixed():
-    print(run("ulimit -n 65536; ulimit -n; uname -r; cat /proc/sys/vm/max_map_count; nproc; grep -c sse2 /proc/cpuinfo"))
+    cpus = "grep -cE 'sse2|asimd' /proc/cpuinfo"
+    print(run("ulimit -n 65536; ulimit -n; uname -r; cat /proc/sys/vm/max_map_count; nproc; " + cpus))
     os.system("stat -c %y /sys/devices/system/cpu/online /sys/class/net/lo/mtu >&2")
 
 

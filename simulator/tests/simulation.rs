@@ -48,9 +48,10 @@ sys.exit(sys.version_info < (3, 10) or release < [5, 9])";
     let namespaces =
         ["--map-current-user", "--keep-caps", "--net", "--pid", "--fork", "--mount-proc", "--uts", "--ipc"];
     let tried = Command::new("unshare").args(namespaces).args([PYTHON, "-c", needs]).output();
-    let is_possible = cfg!(target_arch = "x86_64") && tried.is_ok_and(|output| output.status.success());
+    let is_possible =
+        cfg!(any(target_arch = "x86_64", target_arch = "aarch64")) && tried.is_ok_and(|output| output.status.success());
     if !is_possible {
-        skip("it needs x86-64, Linux 5.9, user namespaces, unshare, and Python 3.10 as /usr/bin/python3");
+        skip("it needs x86-64 or aarch64, Linux 5.9, user namespaces, unshare, and Python 3.10 as /usr/bin/python3");
     }
     is_possible
 }
@@ -93,7 +94,11 @@ fn a_process_with_several_threads_cannot_simulate() {
     let other = thread::spawn(move || ended.recv());
     let error = simulator::Simulation::default().run().expect_err("a fork would not be safe");
     assert!(
-        error.to_string().contains(if cfg!(target_arch = "x86_64") { "single thread" } else { "x86-64" }),
+        error.to_string().contains(if cfg!(any(target_arch = "x86_64", target_arch = "aarch64")) {
+            "single thread"
+        } else {
+            "x86-64"
+        }),
         "{error}"
     );
     drop(end);

@@ -1,4 +1,5 @@
 //! All that depends on the processor. Each one has a folder with the same files, and this page lists what they provide.
+//! The items are documented in `x86_64/`.
 //!
 //! | file | job |
 //! | --- | --- |
@@ -12,10 +13,14 @@
 
 #![allow(unsafe_code)]
 
+#[cfg(target_arch = "aarch64")]
+mod aarch64;
 pub mod cache;
 #[cfg(target_arch = "x86_64")]
 mod x86_64;
 
+#[cfg(target_arch = "aarch64")]
+use aarch64 as native;
 #[cfg(target_arch = "x86_64")]
 use x86_64 as native;
 

@@ -4,7 +4,7 @@ use super::Kernel;
 use crate::{Clock, TIME_ONLY, clock::SECOND, fingerprint::mix, guest::FileNumbers, input::hash_of};
 use bytes::Bytes;
 use nix::{
-    libc::{S_IFDIR, S_IFMT, S_IFREG, S_IROTH, stat},
+    libc::{S_IFDIR, S_IFMT, S_IFREG, S_IROTH, nlink_t, stat},
     sys::memfd::{MFdFlags, memfd_create},
     time::ClockId,
 };
@@ -67,7 +67,7 @@ impl Times {
 /// The fields of a status that change without a call that the simulator serves, such as chmod(2).
 #[derive(Clone, Copy, PartialEq)]
 struct Unwatched {
-    links: u64,
+    links: nlink_t,
     mode: u32,
     user: u32,
     group: u32,
@@ -286,7 +286,7 @@ impl Kernel {
         if !self.inodes.is_of_machine(status.dev(), status.mode(), (status.ctime(), status.ctime_nsec())) {
             return;
         }
-        self.note_code(file, Inode::from(status));
+        self.note_code(file, status);
         if self.inodes.inputs.insert(Inode::from(status))
             && let Ok(path) = fs::read_link(format!("/proc/self/fd/{}", file.as_raw_fd()))
         {

@@ -199,6 +199,7 @@ impl Kernel {
             self.note_input(&program, &status);
             self.patch_code();
         }
+        self.patch_all_code();
         if self.install_clock().is_none() {
             self.fail(format!("the simulator cannot give {} its clock; is that a 64-bit program?", self.program()));
         }

@@ -14,7 +14,7 @@ use crate::{
         unwind::{Frame, Layout, StackMemory, UnwindTable},
     },
 };
-use std::{collections::BTreeMap, os::unix::fs::MetadataExt};
+use std::{collections::BTreeMap, fs::Metadata, os::unix::fs::MetadataExt};
 
 /// More frames would mostly tell apart the depths of a recursion.
 const FRAMES_MAX: usize = 24;
@@ -29,11 +29,17 @@ pub struct Unwinder {
 }
 
 /// A file with the real time of its last change, because a program may overwrite another one.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct Version {
+#[derive(PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Version {
     inode: Inode,
     changed_s: i64,
     changed_ns: i64,
+}
+
+impl From<&Metadata> for Version {
+    fn from(status: &Metadata) -> Version {
+        Version { inode: Inode::from(status), changed_s: status.ctime(), changed_ns: status.ctime_nsec() }
+    }
 }
 
 /// A part of a file that a process can execute.
@@ -121,8 +127,7 @@ impl Unwinder {
     fn add_file(&mut self, tid: Tid, mapping: &Mapping, known_hash: impl Fn(Inode) -> Option<u64>) -> Option<usize> {
         let (file, path) = mapping.open(tid)?;
         let status = file.metadata().ok()?;
-        let version =
-            Version { inode: Inode::from(&status), changed_s: status.ctime(), changed_ns: status.ctime_nsec() };
+        let version = Version::from(&status);
         if let Some(position) = self.positions.get(&version) {
             return Some(*position);
         }

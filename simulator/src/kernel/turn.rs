@@ -190,8 +190,10 @@ impl Kernel {
         thread.call = Some(Call { number, arguments, begun, ..Call::default() });
         if number == SYS_close {
             self.patch_code();
-            let code = &mut self.process().own_code;
-            code.is_stale |= mem::take(&mut code.is_loading);
+            if mem::take(&mut self.process().own_code.is_loading) {
+                self.process().own_code.is_stale = true;
+                self.patch_all_code();
+            }
         }
         if number == SYS_shmat || number == SYS_mmap && arguments[2] & PROT_WRITE as u64 != 0 {
             self.process().own_code.has_shared_memory = true;

@@ -161,6 +161,12 @@ impl Tracee {
             tracee.call.own.arguments[..arguments.len()].copy_from_slice(arguments);
             tracee.execute(number, arguments).map(drop)
         });
+        if registers::IS_ONE_HIDDEN_AFTER_CALL {
+            // The thread stops again before its next instruction, and before any signal.
+            let _killed = Command::Interrupt.send(self.tid, 0);
+            self.resume(0);
+            self.wait();
+        }
     }
 
     fn interpose(

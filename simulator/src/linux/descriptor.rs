@@ -103,7 +103,7 @@ pub fn start_loopback() -> Result<(), Errno> {
     // SAFETY: the call takes numbers, and returns a new descriptor.
     let socket = unsafe { own(socket(AF_INET, SOCK_DGRAM, 0).into()) }?;
     let mut request = ifreq::zeroed();
-    request.ifr_name[..2].copy_from_slice(&b"lo".map(u8::cast_signed));
+    request.ifr_name[..2].copy_from_slice(&b"lo".map(|byte| byte as c_char));
     request.ifr_ifru.ifru_flags = IFF_UP as i16;
     // SAFETY: the kernel reads a `struct ifreq`.
     Errno::result(unsafe { ioctl(socket.as_raw_fd(), SIOCSIFFLAGS, &raw const request) }).map(drop)

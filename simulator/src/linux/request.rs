@@ -116,7 +116,7 @@ pub struct SignalInfo {
     error: i32,
     pub code: i32,
     padding: i32,
-    child: Tid,
+    pub sender: Tid,
     user: u32,
     status: i32,
     more_padding: i32,

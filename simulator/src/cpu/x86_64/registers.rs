@@ -10,6 +10,8 @@ use nix::libc::*;
 
 /// Whether a call returns its result in the register of its first argument.
 pub const RESULT_REPLACES_ARGUMENT: bool = false;
+/// Whether Linux hides a register from the tracer while a thread is stopped at the end of a call.
+pub const IS_ONE_HIDDEN_AFTER_CALL: bool = false;
 /// The request of ptrace(2) that reads the general registers, besides PTRACE_GETREGSET.
 pub const OLD_REQUEST: Option<u32> = Some(PTRACE_GETREGS);
 
