@@ -24,7 +24,7 @@ const CLOCK: &str = r#"
 import ctypes, os, time
 kernel, now = ctypes.CDLL(None), (ctypes.c_long * 2)()
 while True:
-    kernel.syscall(228, 0, now)
+    kernel.syscall({"x86_64": 228, "aarch64": 113}[os.uname().machine], 0, now)
     print(os.getpid(), round((time.time() - now[0]) / 3600), flush=True)
     time.sleep(0.02)
 "#;

@@ -70,5 +70,8 @@ fn an_interrupted_test_in_the_sandbox_ends_with_a_verdict() {
 fn the_doctor_finds_what_these_tests_need() {
     let output = whitewater().arg("doctor").output().unwrap();
     assert_eq!(output.status.code(), Some(0), "{}", stdout(&output));
-    assert_eq!(stdout(&output).contains("\nok       simulations, "), cfg!(target_arch = "x86_64"));
+    assert_eq!(
+        stdout(&output).contains("\nok       simulations, "),
+        cfg!(any(target_arch = "x86_64", target_arch = "aarch64"))
+    );
 }

@@ -4,7 +4,10 @@
 
 use super::{Line, Source, binary::Elf};
 use addr2line::gimli::{EndianSlice, LittleEndian, Reader};
-use object::{Object, ObjectSection, ObjectSegment, RelocationFlags, elf::R_X86_64_RELATIVE};
+use object::{
+    Object, ObjectSection, ObjectSegment, RelocationFlags,
+    elf::{R_AARCH64_RELATIVE, R_X86_64_RELATIVE},
+};
 use std::{ffi::CStr, ops::Range};
 
 /// Since Go 1.26, `moduledata` has this section for itself. Before, it was among other variables.
@@ -27,6 +30,8 @@ const MODULE_WORDS: usize = 48;
 /// The place of the distance to the names in `pcHeader`, and the usual values, which allow a quick search.
 const NAMES_FIELD: u64 = 32;
 const NAMES_DISTANCES: Range<u64> = 64..256;
+/// The place of `minLC` there: the unit of the lengths of code, in bytes.
+const QUANTUM_FIELD: u64 = 6;
 
 // The places of fields in `_func`, the record of a function.
 const NAME_FIELD: u64 = 4;
@@ -98,7 +103,7 @@ fn relocated_words(elf: &Elf<'_>, name: &str) -> Option<Vec<u64>> {
     let section = elf.section_by_name(name)?;
     let mut words = Vec::from_iter(section.data().ok()?.as_chunks().0.iter().copied().map(u64::from_le_bytes));
     for (address, relocation) in elf.dynamic_relocations().into_iter().flatten() {
-        if relocation.flags() == (RelocationFlags::Elf { r_type: R_X86_64_RELATIVE })
+        if matches!(relocation.flags(), RelocationFlags::Elf { r_type: R_X86_64_RELATIVE | R_AARCH64_RELATIVE })
             && let Some(word) = words.get_mut(address.wrapping_sub(section.address()) as usize / size_of::<u64>())
         {
             *word = relocation.addend().cast_unsigned();
@@ -202,10 +207,11 @@ impl<'a> Table<'a> {
     }
 
     /// Returns the value for an address in the list to which a field of the record leads. The list has pairs of variable
-    /// length: a change of the value, and the number of bytes of code for which the new value holds.
+    /// length: a change of the value, and the length of the code for which the new value holds.
     fn value(&self, function: Function, field: u64, address: u64) -> Option<u64> {
         let list = self.number(function.record, field).filter(|distance| *distance != 0)?;
         let mut list = EndianSlice::new(bytes_at(self.elf, self.module[VALUES].checked_add(list)?)?, LittleEndian);
+        let quantum = self.number(self.module[HEADER], QUANTUM_FIELD)? & 0xff;
         let mut value = -1_i32;
         let mut end = function.start;
         while end <= address {
@@ -213,7 +219,7 @@ impl<'a> Table<'a> {
             // The lowest bit is the sign.
             let size = (change >> 1).cast_signed();
             value = value.wrapping_add(if change & 1 == 0 { size } else { !size });
-            end = end.checked_add(list.read_uleb128().ok()?)?;
+            end = end.checked_add(list.read_uleb128().ok()?.checked_mul(quantum)?)?;
         }
         value.try_into().ok()
     }

@@ -31,7 +31,7 @@ pub fn machine(test: &Test) -> Vec<(String, Result<(), String>)> {
     raise_open_files();
     // The sandbox has a port range of its own, and a process that has started threads may fail to enter it.
     let mut checks = vec![OPEN_FILES.check(test), PORTS.check(test), disk_space(test)];
-    let simulations = cfg!(target_arch = "x86_64").then(simulator::check);
+    let simulations = cfg!(any(target_arch = "x86_64", target_arch = "aarch64")).then(simulator::check);
     let [mut namespaces, network, disks] =
         sandbox::check().map(|(part, is_allowed)| (part.to_owned(), is_allowed.map_err(|error| error.to_string())));
     // Changed clocks and simulations need namespaces, so the user gets this obstacle once for all three.

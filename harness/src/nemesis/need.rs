@@ -56,7 +56,7 @@ impl Need {
             Need::Simulator => "--deterministic",
             Need::SimulatedTcp => "--deterministic, and nodes that are connected by TCP",
             Need::Rate => "clients with a limited --rate, and no --commands",
-            Need::Clock => "nodes whose clock can be made wrong: on x86-64 CPUs, all in the sandbox",
+            Need::Clock => "nodes whose clock can be made wrong: on x86-64 and aarch64, all in the sandbox",
             Need::Disk => "nodes whose disk can be made to fail",
             Need::Power => "nodes that can lose what they have not synced",
             Need::CrashPoints => "nodes that can be made to die at a named step",

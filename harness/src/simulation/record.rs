@@ -233,7 +233,9 @@ impl Record {
 fn machine() -> String {
     let kernel = fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
     let processors = fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
-    let processor = processors.lines().find_map(|line| line.strip_prefix("model name\t: ")).unwrap_or_default();
+    let processor = processors.lines().find_map(|line| line.strip_prefix("model name\t: "));
+    // Linux names no model on aarch64.
+    let processor = processor.unwrap_or(std::env::consts::ARCH);
     format!("Linux {}, {processor}", kernel.trim())
 }
 

@@ -12,6 +12,12 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#ifdef __x86_64__
+#define SPIN_HINT "pause"
+#else
+#define SPIN_HINT "yield"
+#endif
+
 enum { WORKERS = 3, DEPOSITS = 60 };
 
 static struct {
@@ -25,7 +31,7 @@ static pthread_mutex_t pair[2] = {PTHREAD_MUTEX_INITIALIZER, PTHREAD_MUTEX_INITI
 
 static void back_off(unsigned *random) {
     *random = *random * 1103515245 + 12345;
-    for (unsigned rounds = *random >> 29; rounds > 0; rounds--) __builtin_ia32_pause();
+    for (unsigned rounds = *random >> 29; rounds > 0; rounds--) __asm__ volatile(SPIN_HINT);
 }
 
 __attribute__((noinline)) void deposit(void) {
@@ -41,7 +47,9 @@ __attribute__((noinline)) void deposit(void) {
         account->is_taken = 0;
         return;
     }
+#ifdef __x86_64__
     __asm__ volatile("sub $128, %rsp; pushf; popf; add $128, %rsp"); // gdb's steps must not leave the trap flag set.
+#endif
     pthread_mutex_lock(&account->mutex);
     long seen = account->balance;
     if (is_broken) {
