@@ -135,7 +135,8 @@ impl Tracee {
 
     /// Ends the thread's call for a pending signal. The kernel's code, such as ERESTARTSYS, decides whether it is repeated.
     pub fn finish_for_signal(&mut self, code: i64) {
-        if self.call.result.is_none() {
+        // For a repetition, the kernel restores the first argument of the last call, which may have been another one.
+        if self.call.result.is_none_or(|result| RESULT_REPLACES_ARGUMENT && result != -code) {
             self.execute(SYS_getpid, &[]);
         }
         self.set_number(self.call.own.number);
