@@ -35,7 +35,8 @@ pub fn raise_open_files() -> Option<(rlim_t, rlim_t)> {
 /// Returns whether this process runs in a container of Docker, Podman or Kubernetes.
 pub fn is_container() -> bool {
     ["/.dockerenv", "/run/.containerenv"].iter().any(|file| Path::new(file).exists())
-        || env::var_os("KUBERNETES_SERVICE_HOST").is_some()
+        // A simulation hides `/run`, but Podman also sets a variable.
+        || ["container", "KUBERNETES_SERVICE_HOST"].iter().any(|name| env::var_os(name).is_some())
 }
 
 /// Returns whether connecting, accepting or opening failed because this machine had no descriptor, port or memory left.

@@ -34,6 +34,7 @@ pub mod message;
 mod net;
 mod opening;
 mod probes;
+mod refusal;
 mod runtime;
 mod simulation;
 mod stacks;
@@ -48,6 +49,8 @@ pub use opening::{Opening, Unflushed};
 pub use probes::{
     Activity, ActivityKind, CodeReader, Debugging, Functions, Growth, Observations, Pause, Probed, Probes,
 };
+#[doc(hidden)]
+pub use refusal::Refusal;
 pub use runtime::Runtime;
 pub use simulation::{Cue, End, FILE_BYTES_MAX, MEMORY_BYTES_MAX, Outcome, PRIVATE_FOLDERS, Simulation};
 pub use stacks::{CodeFile, CodePlace, Stacks};

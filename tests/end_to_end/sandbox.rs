@@ -13,7 +13,7 @@ use std::{
     fs,
     os::unix::fs::MetadataExt,
     path::Path,
-    process::{Child, Stdio},
+    process::{Child, Command, Stdio},
 };
 
 fn start(out: &Path) -> Child {
@@ -74,4 +74,20 @@ fn the_doctor_finds_what_these_tests_need() {
         stdout(&output).contains("\nok       simulations, "),
         cfg!(any(target_arch = "x86_64", target_arch = "aarch64"))
     );
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn the_doctor_names_the_call_that_a_seccomp_profile_refuses() {
+    let folder = super::folder();
+    let refusing = folder.path().join("refusing");
+    let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/end_to_end/refusing.c");
+    for call in ["personality", "sethostname"] {
+        let compiled =
+            Command::new("cc").args([source, &format!("-DREFUSED=SYS_{call}"), "-o"]).arg(&refusing).status();
+        assert!(compiled.expect("a compiler").success());
+        let output = Command::new(&refusing).args([env!("CARGO_BIN_EXE_whitewater"), "doctor"]).output();
+        let said = stdout(&output.expect("the program starts"));
+        assert!(said.contains(&format!("`{call}`")) && said.contains("seccomp"), "{said}");
+    }
 }

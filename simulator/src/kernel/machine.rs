@@ -1,7 +1,7 @@
 //! The machine that programs see: the same process IDs in each run, empty temporary folders, and no real network.
 
 use crate::{
-    FILE_BYTES_MAX, PRIVATE_FOLDERS, Simulation,
+    FILE_BYTES_MAX, PRIVATE_FOLDERS, Refusal, Simulation,
     linux::{descriptor, process},
 };
 use nix::{
@@ -38,9 +38,10 @@ pub const SHARED_MEMORY: &str = "/sys/.clock";
 pub(super) fn enter(simulation: &Simulation) -> io::Result<Option<UnixDatagram>> {
     let claim = claim_processor()?;
     let names = CloneFlags::CLONE_NEWPID | CloneFlags::CLONE_NEWNS | CloneFlags::CLONE_NEWUTS;
-    unshare(names | CloneFlags::CLONE_NEWNET | CloneFlags::CLONE_NEWIPC)?;
+    unshare(names | CloneFlags::CLONE_NEWNET | CloneFlags::CLONE_NEWIPC)
+        .map_err(Refusal::to("create namespaces with `unshare`"))?;
     process::continue_in_child()?;
-    process::set_host_name("localhost")?;
+    process::set_host_name("localhost").map_err(Refusal::to("name a host with `sethostname`"))?;
     descriptor::start_loopback()?;
     umask(Mode::from_bits_truncate(0o022));
     // The simulator has a duplicate of the files of all processes, so it needs more than one of them.
@@ -73,7 +74,8 @@ fn mount_folders(simulation: &Simulation) -> io::Result<()> {
     let open = |path: &Path| File::options().read(true).custom_flags(O_PATH).open(path);
     let sources = simulation.mounts.iter().filter_map(|(source, target)| Some((open(source).ok()?, target)));
     let sources = Vec::from_iter(sources);
-    mount(Some("proc"), "/proc", Some("proc"), MsFlags::MS_NOSUID | MsFlags::MS_NODEV | MsFlags::MS_NOEXEC, none)?;
+    mount(Some("proc"), "/proc", Some("proc"), MsFlags::MS_NOSUID | MsFlags::MS_NODEV | MsFlags::MS_NOEXEC, none)
+        .map_err(Refusal::to("create a new /proc with `mount`"))?;
     let options = format!("size={FILE_BYTES_MAX},nr_inodes=1m,mode=1777");
     for folder in PRIVATE_FOLDERS.into_iter().chain(["/sys"]).filter(|folder| Path::new(folder).is_dir()) {
         mount(Some("tmpfs"), folder, Some("tmpfs"), MsFlags::MS_NOSUID | MsFlags::MS_NODEV, Some(options.as_str()))?;

@@ -1,7 +1,7 @@
 //! Starts and signals processes, and receives the signals of this one.
 
 use super::{Plain, Tid, Tracee};
-use crate::cpu::ALWAYS_TRAPS_COUNTER;
+use crate::{Refusal, cpu::ALWAYS_TRAPS_COUNTER};
 use nix::{errno::Errno, libc::*};
 use std::{
     io::{self, Read},
@@ -147,6 +147,9 @@ pub fn start(command: &mut Command, unseen: &[Unseen]) -> io::Result<Tracee> {
     let (mut is_traced, tracing) = io::pipe()?;
     // SAFETY: with a single thread, no other one can hold a lock. The kernel only reads the structures that it gets.
     unsafe {
+        // The child inherits this. It has no effect on a process that is already running.
+        Errno::result(personality(ADDR_NO_RANDOMIZE as u64))
+            .map_err(Refusal::to("turn off address randomization with `personality`"))?;
         let child = Errno::result(fork())?;
         if child != 0 {
             let tracee = Tracee::new(child);
@@ -158,7 +161,6 @@ pub fn start(command: &mut Command, unseen: &[Unseen]) -> io::Result<Tracee> {
         (1..=64).for_each(|signal| _ = syscall(SYS_rt_sigaction, signal, &[0_u64; 4], 0_u64, 8_u64));
         let is_ready = setsid() >= 0
             && syscall(SYS_close_range, 3, u32::MAX, 0) == 0
-            && personality(ADDR_NO_RANDOMIZE as u64) >= 0
             && (!ALWAYS_TRAPS_COUNTER || prctl(PR_SET_TSC, PR_TSC_SIGSEGV) == 0)
             && filter.install().is_ok();
         let error = if is_ready { command.exec() } else { io::Error::last_os_error() };

@@ -37,7 +37,10 @@ impl Obstacle {
     /// Explains an error of [`simulator::Simulation::run`].
     #[doc(hidden)]
     pub fn of_simulation(error: io::Error) -> Obstacle {
-        Obstacle::new(TRACE, error)
+        match error.downcast::<simulator::Refusal>() {
+            Ok(refusal) => Obstacle::new(refusal.step, refusal.error),
+            Err(error) => Obstacle::new(TRACE, error),
+        }
     }
 
     #[doc(hidden)]
@@ -87,7 +90,7 @@ fn fix(step: &str, error: &io::Error) -> String {
     let driver = DRIVERS.iter().find(|(needing, _)| *needing == step);
     match driver.map(|(_, modules)| format!("sudo modprobe -a {modules}")).or(setting) {
         Some(command) => format!("allow it: {command}"),
-        None => "the kernel needs user, network, mount, PID, UTS and IPC namespaces".to_owned(),
+        None => "the kernel needs user, network, mount, PID, UTS and IPC namespaces, and no seccomp profile may forbid this step".to_owned(),
     }
 }
 

@@ -1,0 +1,30 @@
+//! The error for a system call that a simulation needs at its start, and that the machine refuses.
+
+use std::{error::Error, fmt, io};
+
+/// [`crate::Simulation::run`] returns this inside an [`io::Error`] of the same kind.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Refusal {
+    /// A verb with its object, and the name of the call.
+    pub step: &'static str,
+    pub error: io::Error,
+}
+
+impl Refusal {
+    /// Returns a function that adds the step to an error.
+    pub(crate) fn to<E: Into<io::Error>>(step: &'static str) -> impl Fn(E) -> io::Error {
+        move |error| {
+            let error = error.into();
+            io::Error::new(error.kind(), Refusal { step, error })
+        }
+    }
+}
+
+impl fmt::Display for Refusal {
+    fn fmt(&self, formatter: &mut fmt::Formatter) -> fmt::Result {
+        write!(formatter, "cannot {}: {}", self.step, self.error)
+    }
+}
+
+impl Error for Refusal {}
