@@ -224,6 +224,17 @@ fn the_findings_of_a_search_share_their_packed_files_also_after_a_merge() {
 
 #[test]
 #[ignore = "needs a sandbox"]
+fn a_packed_replay_sees_no_shared_memory_of_other_programs() {
+    let project = folder();
+    failing_script(project.path(), "ls -A /dev/shm");
+    output_of(project.path(), "--pack");
+    let _other = tempfile::NamedTempFile::new_in("/dev/shm").expect("a file");
+    let replay = said(&mut whitewater_in(project.path(), "replay latest --packed"), 1);
+    assert!(replay.contains(EXACT), "{replay}");
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
 fn a_system_file_in_a_repository_has_its_real_parent_and_one_outside_is_refused_a_rename_there() {
     let top = folder();
     let project = top.path().join("repository/ci");

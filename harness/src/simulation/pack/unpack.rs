@@ -11,7 +11,10 @@ use std::{
     collections::BTreeSet,
     fs::{self, File, Permissions},
     io::{self, Read, Write},
-    os::unix::fs::{PermissionsExt, symlink},
+    os::{
+        fd::AsRawFd,
+        unix::fs::{PermissionsExt, symlink},
+    },
     path::{Component, Path, PathBuf},
     time::{Duration, SystemTime},
 };
@@ -28,8 +31,19 @@ pub(in crate::simulation) fn enter(run: &RunDir) -> io::Result<()> {
     let root = Path::new(STAGE);
     mounts::mount_memory(root, &format!("size={FILE_BYTES_MAX},mode=755"))?;
     unpack(&manifest, &stores, root)?;
-    mounts::bind(Path::new("/dev"), &root.join("dev"))?;
+    show_devices(root)?;
     mounts::enter_root(root)
+}
+
+/// Mounts the machine's `/dev`, but keeps the packed `/dev/shm`, because files of other programs would change the run.
+fn show_devices(root: &Path) -> io::Result<()> {
+    let shared_memory = root.join("dev/shm");
+    let packed = File::open(&shared_memory)?;
+    mounts::bind(Path::new("/dev"), &root.join("dev"))?;
+    if shared_memory.is_dir() && !shared_memory.is_symlink() {
+        mounts::bind(Path::new(&format!("/proc/self/fd/{}", packed.as_raw_fd())), &shared_memory)?;
+    }
+    Ok(())
 }
 
 fn unpack(manifest: &Manifest, stores: &[PathBuf], root: &Path) -> io::Result<()> {
