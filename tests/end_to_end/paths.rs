@@ -86,7 +86,8 @@ def answer(request):
 serve(answer)
 "#;
     let system = SmallSystem::new(server).replace("system.toml", r#""add""#, r#""add-and-get""#);
-    system.simulate("--nodes 2 --workload counter --nemesis none --time-limit 3s", 1);
+    // The client of n2 mostly reads, and adds only once or twice a second.
+    system.simulate("--nodes 2 --workload counter --nemesis none --time-limit 12s", 1);
     let said = system.run("explain --budget 20m", 0);
     assert_has(&said, &["once, to n2, but n1 appended it to log at", "In between, it got it from n2"]);
 }

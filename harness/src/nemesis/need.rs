@@ -156,10 +156,9 @@ pub fn refusal(faults: &[PlannedFault], system: &dyn System, test: &Test) -> Opt
     let name = system.name();
     let profile = Profile::of(system, test);
     let mut kinds = faults.iter().map(|fault| fault.kind);
-    if faults.iter().any(PlannedFault::awaits_message) && !can_await_messages(test) {
-        return Some(format!(
-            "{name} cannot have faults at a message: they need --deterministic and --network sandbox"
-        ));
+    if let Some(fault) = faults.iter().find(|fault| fault.awaits_message()).filter(|_| !can_await_messages(test)) {
+        let needs = "waiting for a message needs --deterministic and --network sandbox";
+        return Some(format!("{name} cannot have the fault `{}`: {needs}", fault.kind.full_name()));
     }
     if let Some(kind) = kinds.clone().find(|kind| kind.needs.is_met(system, test) && lacks_target(kind, system, test)) {
         let reason = if kind.is_invasive() { "each role is a dependency" } else { "--role names a role without it" };

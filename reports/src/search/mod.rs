@@ -57,6 +57,7 @@ fn evidence(finding: &Finding) -> String {
     let (trials, faults) =
         (plural(finding.trials, "trial", "trials"), plural(finding.faults as u64, "fault", "faults"));
     let faults = match finding.is_shrunk {
+        true if finding.rounds > 1 && finding.faults > 0 => format!("shrunk to {faults} in each round"),
         true => format!("shrunk to {faults}"),
         false if finding.faults <= 1 => faults,
         false => format!("{faults}, not shrunk, so some may not matter"),

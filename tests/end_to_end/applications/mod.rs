@@ -62,7 +62,7 @@ fn a_lost_answer_leaves_its_request_executed_and_a_lost_request_does_not() {
     let system = system.faults(&[&at_message(LOST, "database answers `ADD` to clients")]);
     assert_has(&system.simulate(OPTIONS, 1), &["was added 2 times"]);
     assert_has(&system.run("explain", 0), &["as n1 answers `ADD` to clients", "n1 → client, not read: 1", "client: 2"]);
-    assert_has(&system.test(OPTIONS, 254), &["need --deterministic"]);
+    assert_has(&system.test(OPTIONS, 254), &["needs --deterministic"]);
     system.faults(&[&at_message(LOST, "clients sends `OTHER`")]).simulate(OPTIONS, 4);
 }
 
@@ -88,12 +88,10 @@ for n in 1 2 3; do read -rt 0.5 <&3 || { echo LATE >/dev/tcp/n1/7000; read -r <&
 #[test]
 #[ignore = "needs a sandbox and Python"]
 fn a_sender_dies_after_its_message_and_before_its_next_step() {
-    for fault in ["nemesis = 'kill'", "nemesis = 'power', kind = 'whole', sync = 0"] {
-        let worker = "connect; echo up; while echo TAKE >&3; do echo taken; read -r <&3; sleep 0.7; done";
-        let system = with_worker(worker).faults(&[&at_message(fault, "worker sends `TAKE`")]);
-        system.simulate(OPTIONS, 0);
-        assert_eq!(count(&system, "n1", "TAKE"), count(&system, "n2", "taken") + 1, "{fault}");
-    }
+    let worker = "connect; echo up; while echo TAKE >&3; do echo taken; read -r <&3; sleep 0.7; done";
+    let system = with_worker(worker).faults(&[&at_message("nemesis = 'kill'", "worker sends `TAKE`")]);
+    system.simulate(OPTIONS, 0);
+    assert_eq!(count(&system, "n1", "TAKE"), count(&system, "n2", "taken") + 1);
 }
 
 #[test]

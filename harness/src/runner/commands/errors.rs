@@ -10,6 +10,8 @@ use crate::{
 /// The beginnings of lines that report a failed check. A later error, as in a clean-up, must not hide one.
 const ASSERTIONS: [&str; 3] = ["AssertionError", "java.lang.AssertionError", "assertion failed"];
 const FAILED_TESTS: [&str; 3] = ["FAIL", "--- FAIL", "not ok"];
+/// The labels of lines that add to the error before them, in lower case.
+const ADDITIONS: [&str; 5] = ["detail", "hint", "context", "note", "help"];
 
 /// `last_words` are the lines of `output` that explain the failure.
 pub(super) fn in_output(output: &str, last_words: &[String]) -> Vec<String> {
@@ -54,6 +56,7 @@ pub(super) fn of_test(Failure { kind, message, text }: &Failure) -> Vec<String> 
 /// Node.js ends a report with a second stack, the fields of its error and its version.
 fn continues_error(line: &str) -> bool {
     line.starts_with(char::is_whitespace)
+        || line.split_once(": ").is_some_and(|(label, _)| ADDITIONS.contains(&label.to_lowercase().as_str()))
         || line == "}"
         || ["Node.js v", "Emitted 'error' event"].iter().any(|it| line.starts_with(it))
 }
@@ -90,6 +93,12 @@ mod tests {
         assert_eq!(errors(&(python("AssertionError: 3") + &refused)), ["AssertionError: 3", "OSError: refused"]);
         assert_eq!(errors(&format!("{refused}the sum is 3")), ["the sum is 3"]);
         assert_eq!(errors("FAIL: sum\nrefused"), ["FAIL: sum", "refused"]);
+    }
+
+    #[test]
+    fn the_details_of_an_error_are_no_further_error() {
+        assert_eq!(errors("refused\nDETAIL:  still recovering\nhint: try later"), ["refused"]);
+        assert_eq!(errors("refused\nthe sum is 3\nHINT: refused"), ["the sum is 3"]);
     }
 
     #[test]
