@@ -1,12 +1,14 @@
 //! aarch64.
 
 use crate::vdso::{Mapping, Patch};
+use nix::libc;
 use std::{ffi::CStr, io};
 
 std::arch::global_asm!(include_str!("aarch64.s"), options(raw));
 
-/// The functions of the vDSO that read the time.
-pub const CLOCKS: [&CStr; 2] = [c"__kernel_clock_gettime", c"__kernel_gettimeofday"];
+/// The functions of the vDSO that read the time, each with the system call that does the same.
+pub const CLOCKS: &[(&CStr, libc::c_long)] =
+    &[(c"__kernel_clock_gettime", libc::SYS_clock_gettime), (c"__kernel_gettimeofday", libc::SYS_gettimeofday)];
 /// The length of `svc`.
 pub const CALL_BYTES: i64 = 4;
 pub const JUMP_BYTES_MAX: usize = 8;

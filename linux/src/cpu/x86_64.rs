@@ -1,13 +1,19 @@
 //! x86-64.
 
 use crate::vdso::Patch;
+use nix::libc;
 use std::{ffi::CStr, io};
 
 #[cfg(target_arch = "x86_64")]
 std::arch::global_asm!(include_str!("x86_64.s"), options(raw));
 
-/// The functions of the vDSO that read the time.
-pub const CLOCKS: [&CStr; 3] = [c"__vdso_clock_gettime", c"__vdso_gettimeofday", c"__vdso_time"];
+/// The functions of the vDSO that read the time, each with the system call that does the same.
+pub const CLOCKS: &[(&CStr, libc::c_long)] = &[
+    (c"__vdso_clock_gettime", libc::SYS_clock_gettime),
+    (c"__vdso_gettimeofday", libc::SYS_gettimeofday),
+    #[cfg(target_arch = "x86_64")]
+    (c"__vdso_time", libc::SYS_time),
+];
 /// The length of `syscall`.
 pub const CALL_BYTES: i64 = 2;
 pub const JUMP_BYTES_MAX: usize = 5;

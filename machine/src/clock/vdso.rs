@@ -38,7 +38,7 @@ impl Vdso {
         }
         let mut patches = vec![Patch { offset: room, code: code.to_vec() }];
         // Our code begins with the offsets of its functions.
-        for (name, target) in CLOCKS.into_iter().zip(code.as_chunks().0).rev() {
+        for ((name, _), target) in CLOCKS.iter().zip(code.as_chunks().0).rev() {
             patches.push(vdso::jump(vdso::offset_of(name)?, room + u64::from_le_bytes(*target))?);
         }
         let mut original = [0; JUMP_BYTES_MAX];

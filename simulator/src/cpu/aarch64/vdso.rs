@@ -76,7 +76,7 @@ pub fn patches() -> io::Result<(Vec<Patch>, u64)> {
     if start < unused.start {
         return Err(io::Error::other("the code with which processes read the time has no room for a change"));
     }
-    let mut functions = CLOCKS.into_iter().map(vdso::offset_of).collect::<io::Result<Vec<_>>>()?;
+    let mut functions = CLOCKS.iter().map(|(name, _)| vdso::offset_of(name)).collect::<io::Result<Vec<_>>>()?;
     functions.extend(vdso::offset_of(c"__kernel_getrandom"));
     let mut code = CALL.to_vec();
     let mut patches = Vec::new();

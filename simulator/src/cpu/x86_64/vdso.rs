@@ -63,7 +63,7 @@ fn calling(number: i64) -> Vec<u8> {
 pub fn patches() -> io::Result<(Vec<Patch>, u64)> {
     let getcpu = vdso::offset_of(c"__vdso_getcpu")?;
     let mut patches = vec![Patch { offset: getcpu, code: calling(SYS_getcpu) }];
-    for (number, name) in (0..).zip(CLOCKS) {
+    for (number, (name, _)) in (0..).zip(CLOCKS) {
         // movabs rax, ADDRESS; jmp rax
         let code = [&[0x48, 0xb8][..], &(CODE + 128 * number).to_le_bytes(), &[0xff, 0xe0]].concat();
         patches.push(Patch { offset: vdso::offset_of(name)?, code });
@@ -77,6 +77,5 @@ pub fn patches() -> io::Result<(Vec<Patch>, u64)> {
 /// Lets this process read the real time by calls, so that it needs no `rdtsc`.
 pub(super) fn bypass() -> io::Result<()> {
     let patch = |(name, number)| Some(Patch { offset: vdso::offset_of(name).ok()?, code: calling(number) });
-    let calls = [SYS_clock_gettime, SYS_gettimeofday, SYS_time];
-    Mapping::own()?.apply(&Vec::from_iter(CLOCKS.into_iter().zip(calls).filter_map(patch)))
+    Mapping::own()?.apply(&Vec::from_iter(CLOCKS.iter().copied().filter_map(patch)))
 }
