@@ -69,7 +69,7 @@ pub struct Traits {
     pub(crate) strikes: &'static [(u32, Whom)],
     /// The purpose for which a search tries the fault at each crash point.
     pub(crate) at_call: Option<AtCall>,
-    /// What the fault does to the single message for which it waits.
+    /// Set if the fault holds back the message for which it waits, or breaks its connection.
     pub(crate) message_fate: Option<Fate>,
     /// The parameter that a search draws in its own way.
     pub(crate) varies: Option<(&'static str, Variation)>,

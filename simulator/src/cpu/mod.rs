@@ -34,7 +34,7 @@ pub use native::{
     vdso,
 };
 
-/// What an emulated instruction has asked for.
+/// The kind of value that an emulated instruction reads.
 pub enum Emulated {
     Model,
     Time,
@@ -58,7 +58,7 @@ pub struct Access {
     pub writes: bool,
 }
 
-/// What an instruction does with its operands.
+/// The operands that an instruction reads and writes.
 #[derive(Default)]
 pub struct Effect {
     /// Sets of flags, in any encoding.

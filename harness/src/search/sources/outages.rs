@@ -31,7 +31,7 @@ struct Subject<'a> {
     kind: &'static FaultKind,
 }
 
-/// What a subject adds to the faults at messages. Those that add most come first.
+/// The search first tries the outages that differ most from the faults at messages.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Novelty {
     /// The application runs its code for a shutdown, or is left with half-open connections.
