@@ -1,13 +1,18 @@
 //! The number of trials that run at a time.
 
 use super::Search;
-use crate::series::{Headroom, Outcome};
+use crate::{
+    parallel::threads,
+    series::{Headroom, Outcome},
+};
 use std::time::Duration;
 
 /// The factor by which other trials may prolong the start and the end of one.
 pub(super) const SLOWER_MAX: u32 = 2;
 /// The least share of the jobs that run real trials.
 const SHARE_MIN: f64 = 0.2;
+/// The time in which the trials that begin together should have started. It is half of the least default `start_limit`.
+const STARTS_TIME: Duration = Duration::from_secs(10);
 
 pub(super) struct Jobs {
     /// The number that the user has chosen.
@@ -27,6 +32,19 @@ impl Search<'_> {
         self.jobs_max() as f64 * self.jobs.share
     }
 
+    /// Returns whether a further real trial would slow the starts of others too much. The number of jobs follows from the
+    /// average load of a trial, but a start may need a whole CPU.
+    pub(super) fn awaits_starts(&self) -> bool {
+        let Some(profile) = self.state.profile.as_ref().filter(|_| self.jobs.chosen.is_none()) else { return false };
+        let starting = self.running.values().filter(|it| !it.is_simulated && it.start.elapsed() < profile.overhead.0);
+        starting.count() >= starts_max(profile.overhead.0, threads())
+    }
+
+    /// Returns whether each CPU has a simulation. Triage runs them also while the search has the jobs for real trials.
+    pub(super) fn awaits_simulations(&self) -> bool {
+        self.running.values().filter(|trial| trial.is_simulated).count() >= self.jobs.chosen.unwrap_or_else(threads)
+    }
+
     /// Runs fewer trials at a time while their starts and ends take much longer than alone. Faults come late then, too.
     /// On an idle machine, the cause is a slow recovery.
     pub(super) fn adapt_jobs(&mut self, outcome: &Outcome, took: Duration) {
@@ -39,5 +57,19 @@ impl Search<'_> {
             (false, true) => -0.4,
         };
         self.jobs.share = (self.jobs.share + more_jobs / profile.jobs as f64).clamp(SHARE_MIN, 1.0);
+    }
+}
+
+fn starts_max(start: Duration, cpus: usize) -> usize {
+    cpus.max((STARTS_TIME.div_duration_f64(start) * cpus as f64) as usize)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn slow_starts_share_a_cpu_with_few_others() {
+        assert_eq!([0, 500, 4000, 60_000].map(|ms| starts_max(Duration::from_millis(ms), 2)), [usize::MAX, 40, 5, 2]);
     }
 }

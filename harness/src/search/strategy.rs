@@ -31,6 +31,7 @@ const EXTRA_TRIALS_MAX: u64 = 100;
 pub(super) struct Running {
     pub task: Task,
     pub start: Instant,
+    pub is_simulated: bool,
     /// The wall time that the trial should take.
     pub expected: Duration,
     /// Known only at the end of a simulation.
@@ -82,7 +83,7 @@ impl Search<'_> {
         if self.state.profile.is_none() {
             return Ok(self.calibration.planned.take());
         }
-        if self.running.len() as f64 >= self.jobs() || self.awaits_quiet() {
+        if self.running.len() as f64 >= self.jobs() || self.awaits_starts() || self.awaits_quiet() {
             return Ok(None);
         }
         if let triage @ Some(_) = self.next_refinement()?.or_else(|| self.next_longer()) {
@@ -181,7 +182,8 @@ impl Strategy for Search<'_> {
         if task.is_drawn() && trial.test.walk.is_none() {
             self.ask_for_functions(&trial.test);
         }
-        let running = Running { task, start: Instant::now(), expected: self.cost(&trial), cpu: None };
+        let is_simulated = trial.test.deterministic;
+        let running = Running { task, is_simulated, start: Instant::now(), expected: self.cost(&trial), cpu: None };
         self.running.insert(trial.test.out.clone(), running);
         Ok(Some(trial))
     }

@@ -54,7 +54,7 @@ impl Search<'_> {
     /// Returns the next trial that shrinks, confirms or controls. These get half of the jobs.
     pub(super) fn next_refinement(&mut self) -> Result<Option<(Proposal, Task)>, Failure> {
         let refining = self.running.values().filter(|trial| trial.task.is_refining()).count();
-        if refining > 0 && 2.0 * refining as f64 >= self.jobs() {
+        if refining > 0 && 2.0 * refining as f64 >= self.jobs() || self.awaits_simulations() {
             return Ok(None);
         }
         let replay = self.next_replay();
