@@ -4,7 +4,7 @@
 
 use nix::{
     errno::Errno,
-    libc::{self, BPF_ABS, BPF_ALU, BPF_AND, BPF_JEQ, BPF_JMP, BPF_JSET, BPF_LD, BPF_RET},
+    libc::{self, BPF_ABS, BPF_ALU, BPF_AND, BPF_JEQ, BPF_JGT, BPF_JMP, BPF_JSET, BPF_LD, BPF_RET},
     libc::{seccomp_data, seccomp_notif, seccomp_notif_resp, sock_filter, sock_fprog},
     poll::{PollFd, PollFlags, PollTimeout, poll},
 };
@@ -15,6 +15,8 @@ use std::{
 
 /// The bit that marks an architecture with 64 bits. Programs for 32 bits have other numbers for their calls.
 const ARCHITECTURE_64: u32 = 1 << 31;
+/// The position of the first rule in a filter, after the test of the architecture.
+const FIRST_RULE: usize = 4;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u32)]
@@ -105,6 +107,22 @@ impl Filter {
         }
         program.push(end_with(otherwise));
         Filter(program)
+    }
+
+    /// Adds a rule before all others, which traces a call if the 64 bits of an argument are above a limit.
+    #[doc(hidden)]
+    pub fn trace_above(&mut self, call: libc::c_long, argument: usize, limit: u32) {
+        let [lower, upper] = halves(argument);
+        let body = [
+            load(upper),
+            skip(BPF_JEQ, 0, 0, 2),
+            load(lower),
+            skip(BPF_JGT, limit, 0, 1),
+            end_with(Action::Trace),
+            load(offset_of!(seccomp_data, nr)),
+        ];
+        let is_call = skip(BPF_JEQ, call as u32, 0, body.len());
+        self.0.splice(FIRST_RULE..FIRST_RULE, [is_call].into_iter().chain(body));
     }
 
     /// Applies the filter to this thread and all that it starts. Allocates no memory.
@@ -206,11 +224,14 @@ mod tests {
         fn the_kernel_takes_the_action_of_the_first_rule_that_is_met(
             rules in vec(rule(), 0..8),
             arguments in vec(prop_oneof![0..4_u64, Just(1 << 32)], 6),
+            limit in 0..4_u32,
         ) {
             let applies = |rule: &&Rule| rule.conditions.iter().all(|condition| is_met(condition, &arguments));
             let first = |call| rules.iter().filter(applies).find(|rule| rule.call == call);
-            let expected = CALLS.map(|call| first(call).is_some_and(|rule| rule.action == Action::Trace));
-            let filter = Filter::new(&rules, Action::Allow, Action::Trap);
+            let mut expected = CALLS.map(|call| first(call).is_some_and(|rule| rule.action == Action::Trace));
+            let mut filter = Filter::new(&rules, Action::Allow, Action::Trap);
+            filter.trace_above(CALLS[0], 1, limit);
+            expected[0] |= arguments[1] > u64::from(limit);
             let try_calls = move || {
                 prctl::set_no_new_privs().and_then(|()| filter.install()).expect("a filter");
                 let [a, b, c, d, e, f] = arguments[..] else { unreachable!("there are six") };

@@ -12,8 +12,12 @@ pub struct Refusal {
 }
 
 impl Refusal {
+    /// Linux refuses this step where a container hides parts of `/proc`.
+    pub const MOUNT_PROC: &str = "create a new /proc with `mount`";
+    pub const NAME_HOST: &str = "name a host with `sethostname`";
+
     /// Returns a function that adds the step to an error.
-    pub(crate) fn to<E: Into<io::Error>>(step: &'static str) -> impl Fn(E) -> io::Error {
+    pub fn to<E: Into<io::Error>>(step: &'static str) -> impl Fn(E) -> io::Error {
         move |error| {
             let error = error.into();
             io::Error::new(error.kind(), Refusal { step, error })

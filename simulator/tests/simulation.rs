@@ -142,6 +142,20 @@ fn loops_that_spin_or_poll_end_and_repeat() {
 }
 
 #[test]
+fn a_loop_that_only_maps_memory_makes_way_for_other_threads() {
+    if !can_simulate() {
+        return;
+    }
+    let program = "
+import threading
+done = []
+threading.Timer(0.05, done.append, [1]).start()
+while not done: bytes(40 << 20)";
+    let [[_, first], [_, again]] = [1, 1].map(|seed| python(Some(seed), &["-c", program]));
+    assert!(first == again && first.starts_with("Exited(0)") && !first.contains("not exact"), "{first} {again}");
+}
+
+#[test]
 fn a_call_that_cannot_be_served_ends_the_simulation_with_its_name() {
     if !can_simulate() {
         return;

@@ -29,7 +29,10 @@ impl Kernel {
         Err(Stop::Pass)
     }
 
-    pub(super) fn sys_close_range(&mut self, first: u32, last: u32) -> Reply {
+    pub(super) fn sys_close_range(&mut self, first: u32, last: u32, flags: u32) -> Reply {
+        if flags == CLOSE_RANGE_CLOEXEC {
+            return self.close_on_exec(first..=last);
+        }
         self.perform()?;
         let [first, last] = [first, last].map(|number| i32::try_from(number).unwrap_or(i32::MAX));
         self.forget_closed(first..=last);

@@ -83,7 +83,8 @@ handlers! {
     SYS_eventfd => sys_eventfd,
     SYS_eventfd2 => sys_eventfd2,
     // The simulator has to see whether these fail for want of a descriptor.
-    SYS_pipe | SYS_pipe2 | SYS_socketpair | SYS_memfd_create | SYS_inotify_init | SYS_inotify_init1 => perform,
+    SYS_pipe | SYS_pipe2 | SYS_socketpair | SYS_inotify_init | SYS_inotify_init1 => perform,
+    SYS_memfd_create => sys_memfd_create,
     SYS_readlink => sys_readlink,
     SYS_readlinkat => sys_readlinkat,
 
@@ -146,6 +147,7 @@ handlers! {
     SYS_fremovexattr => sys_fremovexattr,
 
     SYS_clock_gettime => sys_clock_gettime,
+    SYS_clock_getres => sys_clock_getres,
     SYS_gettimeofday => sys_gettimeofday,
     SYS_time => sys_time,
     SYS_nanosleep => sys_nanosleep,
@@ -193,5 +195,6 @@ handlers! {
     SYS_times => sys_times,
     SYS_adjtimex => sys_adjtimex,
     SYS_clock_adjtime => sys_clock_adjtime,
+    SYS_membarrier => sys_membarrier,
     SYS_mincore => sys_mincore,
 }

@@ -25,6 +25,8 @@ pub const DOMAIN_NAME: &str = "(none)";
 const RANDOM_BYTES_MAX: usize = 32 << 20;
 /// The ID that Linux shows for a group that the user namespace lacks.
 const UNMAPPED_GROUP: gid_t = 65534;
+/// The commands of membarrier(2) on a kernel without `rseq`.
+const BARRIER_COMMANDS: u32 = 0x7f;
 
 fn to_timeval(ns: i64) -> timeval {
     timeval { tv_sec: ns.div_euclid(SECOND), tv_usec: ns.rem_euclid(SECOND) / MICROSECOND }
@@ -121,6 +123,15 @@ impl Kernel {
         };
         self.memory.write(place, &rusage { ru_utime: to_timeval(used), ru_maxrss: RESIDENT_KIB, ..Plain::zeroed() })?;
         Ok(0)
+    }
+
+    /// Only one thread runs at a time, so no barrier has anything to do.
+    pub(super) fn sys_membarrier(&mut self, command: u32, flags: u32) -> Reply {
+        match (command, flags) {
+            (0, 0) => Ok(BARRIER_COMMANDS.into()),
+            (_, 0) if command.is_power_of_two() && command & BARRIER_COMMANDS != 0 => Ok(0),
+            _ => error(EINVAL),
+        }
     }
 
     /// All pages seem to be in memory.

@@ -7,7 +7,11 @@ use crate::{
     Change,
     clock::SECOND,
     kernel::{Alarm, Descriptor, Inode, Kernel, Kind, Reply, Stop},
-    linux::{Pointer, Tid, descriptor, page_bytes},
+    linux::{
+        Pointer, Tid, descriptor,
+        maps::{Backing, Maps, Region},
+        page_bytes,
+    },
 };
 use bytes::Bytes;
 use nix::{
@@ -16,7 +20,7 @@ use nix::{
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
-    fs::{self, File},
+    fs::File,
     ops::Range,
     os::{
         fd::AsRawFd,
@@ -24,7 +28,7 @@ use std::{
     },
 };
 
-flags! { pub struct ProtFlags: i32 { PROT_WRITE } }
+flags! { pub struct ProtFlags: i32 { PROT_WRITE, PROT_EXEC } }
 flags! { pub struct MapFlags: i32 { MAP_ANONYMOUS } }
 flags! { pub struct MsFlags: i32 { MS_SYNC } }
 
@@ -50,21 +54,11 @@ pub struct Map {
 }
 
 pub fn maps(pid: Tid) -> Vec<Map> {
-    let parse = |line: &str| {
-        let (addresses, rest) = line.split_once(' ').filter(|(_, rest)| rest.get(3..5) == Some("s "))?;
-        let mut words = addresses.split('-').chain(rest[5..].split([' ', ':']));
-        let [start, end, offset, major, minor, inode] =
-            [16, 16, 16, 16, 16, 10].map(|radix| u64::from_str_radix(words.next()?, radix).ok());
-        Some(Map {
-            addresses: start?..end?,
-            inode: Inode { device: makedev(major? as u32, minor? as u32), number: inode? },
-            offset: offset?,
-        })
+    let describe = |region: Region<'_>| {
+        let Backing { offset, device, inode } = region.backing();
+        Map { addresses: region.addresses, inode: Inode { device, number: inode }, offset }
     };
-    String::from_utf8_lossy(&fs::read(format!("/proc/{pid}/maps")).unwrap_or_default())
-        .lines()
-        .filter_map(parse)
-        .collect()
+    Maps::of(pid).regions().filter(|region| region.rights.ends_with('s')).map(describe).collect()
 }
 
 pub struct MappedFile {
@@ -132,6 +126,13 @@ impl MappedFile {
 }
 
 impl Kernel {
+    pub(super) fn map_privately(&mut self, _: Pointer<u8>, _: u64, rights: ProtFlags) -> Reply {
+        if rights.contains(ProtFlags::PROT_EXEC) {
+            self.note_new_code();
+        }
+        self.place_map()
+    }
+
     /// Only shared maps come here.
     pub(super) fn sys_mmap(
         &mut self,
@@ -142,19 +143,22 @@ impl Kernel {
         descriptor: Descriptor,
     ) -> Reply {
         let found = if flags.contains(MapFlags::MAP_ANONYMOUS) { None } else { self.find(descriptor).ok() };
-        let Some((id, Kind::Private(Inode { device, number }))) = found else { return Err(Stop::Pass) };
+        let Some((id, Kind::Private(Inode { device, number }))) = found else { return self.place_map() };
         let mode = descriptor::flags(&self.file(id).duplicate);
         // A file from O_TMPFILE may still get a name.
         let is_deleted = mode & O_TMPFILE != O_TMPFILE && self.file(id).duplicate.metadata()?.nlink() == 0;
         if !self.disks.has(device) || mode & O_ACCMODE != O_RDWR || is_deleted {
-            return Err(Stop::Pass);
+            return self.place_map();
         }
         let file = File::open(format!("/proc/self/fd/{}", self.file(id).duplicate.as_raw_fd()))?;
         self.keep_spare_descriptors(&file);
         if self.disks.0[&device].newly_mapped_bytes >= NEWLY_MAPPED_BYTES_MAX {
             self.forget_unmapped(device);
         }
-        let address = self.perform()?;
+        let address = match self.place_map() {
+            Err(Stop::Pass) => self.perform(),
+            placed => placed,
+        }?;
         let disk = self.disks.0.entry(device).or_default();
         if !disk.mapped.contains_key(&number) {
             disk.newly_mapped_bytes += file.metadata()?.len().max(FILE_BYTES_MIN);
@@ -191,11 +195,12 @@ impl Kernel {
         disk.newly_mapped_bytes = 0;
     }
 
-    /// Notes that the current thread makes some memory writable. mremap(2) causes no stop, so only the kernel knows where a
+    /// Only calls that make memory writable come here. mremap(2) mostly causes no stop, so only the kernel knows where a
     /// file is mapped now.
-    pub fn note_writable(&mut self, range: Range<u64>) {
+    pub(super) fn sys_mprotect(&mut self, start: u64, length: u64) -> Reply {
+        let range = start..start.saturating_add(length);
         if self.disks.0.values().flat_map(|disk| disk.mapped.values()).all(|mapped| mapped.known.is_some()) {
-            return;
+            return Err(Stop::Pass);
         }
         for Map { addresses, inode, .. } in maps(self.current) {
             let disk = self.disks.0.get_mut(&inode.device);
@@ -206,6 +211,7 @@ impl Kernel {
                 mapped.make_writable();
             }
         }
+        Err(Stop::Pass)
     }
 
     pub(super) fn sys_msync(&mut self, address: u64, length: u64, flags: MsFlags) -> Reply {

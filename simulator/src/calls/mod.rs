@@ -42,6 +42,7 @@ mod message;
 mod name;
 mod open;
 mod option;
+mod placement;
 mod poll;
 mod proc;
 mod process;
@@ -57,6 +58,7 @@ mod timeout;
 mod timer;
 mod transfer;
 mod used;
+mod version;
 
 pub use aio::Aio;
 pub use appended::Appended;
@@ -79,6 +81,17 @@ fn error<T>(code: i32) -> Reply<T> {
     Err(Stop::Error(Errno::from_raw(code)))
 }
 
+/// Returns the handler of a call that only changes the private memory of its process.
+pub fn of_private_memory(number: i64, arguments: [u64; 6]) -> Option<fn(&mut Kernel) -> Reply> {
+    match number {
+        SYS_mmap if arguments[3] & MAP_SHARED as u64 == 0 => Some(|kernel| Kernel::map_privately.handle(kernel)),
+        SYS_mprotect => Some(|kernel| Kernel::sys_mprotect.handle(kernel)),
+        SYS_mremap => Some(|kernel| Kernel::sys_mremap.handle(kernel)),
+        SYS_madvise => Some(|kernel| Kernel::sys_madvise.handle(kernel)),
+        _ => None,
+    }
+}
+
 impl Kernel {
     /// Serves the call of the current thread, or goes on with it.
     pub fn serve(&mut self) -> Reply {
@@ -97,6 +110,9 @@ impl Kernel {
         let number = self.call.number;
         if number == SYS_prctl && self.call.argument::<i32>(0) == crate::guest::OPTION {
             return Kernel::serve_guest.handle(self);
+        }
+        if version::has_newer_command(&self.call) {
+            return error(EINVAL);
         }
         if let Some(reply) = handlers::run(self) {
             return reply;

@@ -239,6 +239,7 @@ impl Kernel {
             && device != covered
         {
             self.forget_device(device);
+            self.inodes.add_own(device);
         }
         Ok(0)
     }

@@ -126,6 +126,8 @@ impl Kernel {
             }
             // This is the answer of a kernel without seccomp.
             PR_SET_SECCOMP | PR_GET_SECCOMP => return error(EINVAL),
+            // Only a kernel with Yama knows this option.
+            PR_SET_PTRACER => return self.perform_if_known(),
             PR_SET_TSC => return Err(Stop::Unsupported("with PR_SET_TSC")),
             _ => return Err(Stop::Pass),
         }

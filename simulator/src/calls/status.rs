@@ -4,7 +4,7 @@ use super::name::{Found, PathAt};
 use crate::{
     Change, Clock, FILE_BYTES_MAX,
     clock::SECOND,
-    kernel::{Descriptor, Kernel, Reply, Stop},
+    kernel::{BLOCK_BYTES, Descriptor, Kernel, Reply, Stop},
     linux::{Plain, Pointer},
 };
 use nix::{fcntl::AtFlags, libc::*};
@@ -125,6 +125,12 @@ impl Kernel {
         };
         self.perform()?;
         let mut system = self.memory.read(result)?;
+        if self.inodes.is_of_host(device) {
+            system.f_type = EXT4_SUPER_MAGIC;
+            system.f_bsize = BLOCK_BYTES.into();
+            system.f_frsize = BLOCK_BYTES.into();
+            system.f_flags = 0;
+        }
         let initial = self.storage.initial_blocks.get(&device).copied().or(self.disks.has(device).then_some(0));
         let used = initial.map_or(0, |initial| (system.f_blocks - system.f_bfree).saturating_sub(initial));
         system.f_blocks = FILE_BYTES_MAX / system.f_bsize.max(1) as u64;

@@ -1,6 +1,6 @@
 //! The calls without a handler, by the way in which the simulator treats them.
 
-use super::{error, handlers::SERVED};
+use super::{error, handlers::SERVED, placement::SMALL_BYTES_MAX, version::ADVICE_MAX};
 use crate::{
     cpu::libc::*,
     kernel::{Reply, Stop},
@@ -15,9 +15,9 @@ macro_rules! calls {
 
 /// These calls never wait, and tell nothing about the real machine. They cause no stop.
 const UNSEEN: Calls = calls!(
-    SYS_munmap SYS_mremap SYS_madvise SYS_brk SYS_rt_sigaction SYS_rt_sigprocmask SYS_rt_sigreturn SYS_sigaltstack
+    SYS_munmap SYS_brk SYS_rt_sigaction SYS_rt_sigprocmask SYS_rt_sigreturn SYS_sigaltstack
     SYS_getpid SYS_gettid SYS_getuid SYS_geteuid SYS_getgid SYS_getegid SYS_lseek SYS_arch_prctl
-    SYS_set_robust_list SYS_set_tid_address SYS_getpgid SYS_fadvise64 SYS_membarrier SYS_clock_getres
+    SYS_set_robust_list SYS_set_tid_address SYS_getpgid SYS_fadvise64
 );
 
 /// The same holds for these, but a thread may call them in a loop, or they may make a stream ready.
@@ -33,7 +33,7 @@ const PASSED: Calls = calls!(
     SYS_sched_getparam SYS_sched_getscheduler SYS_sched_get_priority_max SYS_sched_get_priority_min SYS_sched_getattr
     SYS_sched_rr_get_interval SYS_ioprio_get
     SYS_get_robust_list SYS_timer_getoverrun SYS_process_vm_readv SYS_process_vm_writev SYS_kcmp SYS_personality
-    SYS_pkey_alloc SYS_pkey_free SYS_pkey_mprotect SYS_chroot SYS_pivot_root
+    SYS_pkey_free SYS_pkey_mprotect SYS_chroot SYS_pivot_root
 );
 
 /// These only advise the real kernel on scheduling and paging, and succeed without an effect.
@@ -56,18 +56,24 @@ const MISSING: Calls = calls!(
     SYS_request_key SYS_keyctl SYS_fanotify_init SYS_name_to_handle_at SYS_open_by_handle_at SYS__sysctl
 );
 
-/// The names of other calls. Those besides the first two end the simulation.
+/// The names of other calls. Those besides the first five end the simulation.
 const OTHERS: Calls = calls!(
-    SYS_getpriority SYS_mprotect SYS_mq_open SYS_mq_unlink SYS_modify_ldt
+    SYS_getpriority SYS_pkey_alloc SYS_mprotect SYS_mremap SYS_madvise SYS_mq_open SYS_mq_unlink SYS_modify_ldt
     SYS_remap_file_pages SYS_restart_syscall SYS_ustat SYS_sysfs SYS_uselib
 );
 
 /// Returns the calls that cause no stop. Those that may let a program write to a file through its memory do, and so
-/// do those that map code. With breakpoints, so do those that change the mask or the action of a signal.
+/// do those that map code, or whose result differs between kernels. With breakpoints, so do those that change the mask or
+/// the action of a signal.
 pub fn unseen(has_breakpoints: bool) -> Vec<Unseen> {
-    let maps = [(SYS_mmap, vec![(3, MAP_SHARED), (2, PROT_EXEC)]), (SYS_mprotect, vec![(2, PROT_WRITE)])];
-    let calls = UNSEEN.iter().map(|(number, _)| (*number, Vec::new())).chain(maps);
-    let mut calls = Vec::from_iter(calls.map(|(number, unless)| Unseen { number, unless }));
+    let always = |number| Unseen { number, unless: Vec::new(), up_to: None };
+    let mut calls = Vec::from_iter(UNSEEN.iter().map(|(number, _)| always(*number)));
+    calls.extend([
+        Unseen { number: SYS_mmap, unless: vec![(3, MAP_SHARED), (2, PROT_EXEC)], up_to: Some((1, SMALL_BYTES_MAX)) },
+        Unseen { unless: vec![(2, PROT_WRITE)], ..always(SYS_mprotect) },
+        Unseen { up_to: Some((2, SMALL_BYTES_MAX)), ..always(SYS_mremap) },
+        Unseen { up_to: Some((2, ADVICE_MAX)), ..always(SYS_madvise) },
+    ]);
     if has_breakpoints {
         calls.retain(|call| call.number != SYS_rt_sigreturn);
         for call in calls.iter_mut().filter(|call| [SYS_rt_sigaction, SYS_rt_sigprocmask].contains(&call.number)) {
@@ -84,6 +90,8 @@ pub(super) fn reply(number: i64) -> Reply {
     match number {
         // This stands for the nice value 0.
         SYS_getpriority => Ok(20),
+        // This is the answer for a CPU without protection keys.
+        SYS_pkey_alloc => error(ENOSPC),
         _ if is_in(PASSED) => Err(Stop::Pass),
         _ if is_in(IGNORED) => Ok(0),
         _ if is_in(FORBIDDEN) => error(EPERM),

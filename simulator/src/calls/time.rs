@@ -6,7 +6,7 @@ use super::{
 };
 use crate::{
     Clock,
-    clock::SECOND,
+    clock::{MILLISECOND, SECOND},
     kernel::{Kernel, Reply, Restart, Stop},
     linux::Pointer,
 };
@@ -20,6 +20,8 @@ flags! {
 const CPUCLOCK_PERTHREAD_MASK: clockid_t = 4;
 /// The higher bits of such an ID are the complement of the thread or process.
 const CPUCLOCK_OWNER_SHIFT: u32 = 3;
+/// That of a kernel with 250 ticks a second, in ns.
+const COARSE_RESOLUTION: i64 = 4 * MILLISECOND;
 
 /// A `struct timezone`, whose fields `libc` hides.
 type Timezone = [i32; 2];
@@ -42,6 +44,16 @@ impl Kernel {
             None => self.cpu_time(id).ok_or(Errno::EINVAL)?,
         };
         self.memory.write(result, &timespec::from_ns(time))?;
+        Ok(0)
+    }
+
+    pub(super) fn sys_clock_getres(&mut self, id: clockid_t, result: Option<Pointer<timespec>>) -> Reply {
+        let resolution = match id {
+            CLOCK_REALTIME_COARSE | CLOCK_MONOTONIC_COARSE => COARSE_RESOLUTION,
+            _ if clock(id).is_some() || self.cpu_time(id).is_some() => 1,
+            _ => return Err(Errno::EINVAL.into()),
+        };
+        self.memory.write_optional(result, &timespec::from_ns(resolution))?;
         Ok(0)
     }
 

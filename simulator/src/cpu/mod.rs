@@ -27,7 +27,7 @@ use x86_64 as native;
 pub use native::{
     emulation::{ALWAYS_TRAPS_COUNTER, Emulator, patches_for, prepare_program, share_traps},
     libc,
-    model::cpuinfo,
+    model::{capabilities, cpuinfo},
     places::{BREAKPOINT, BREAKPOINT_ADVANCE, BREAKPOINT_CODE, CALL, HINT_BYTES, places, spin_hints},
     registers,
     step::{SingleStep, next_instruction},

@@ -1,10 +1,10 @@
 //! The numbers, times and extended attributes of files as programs see them, and the files of the machine that are inputs of the run.
 
 use super::Kernel;
-use crate::{Clock, TIME_ONLY, clock::SECOND, fingerprint::mix, guest::FileNumbers, input::hash_of};
+use crate::{Clock, PRIVATE_FOLDERS, TIME_ONLY, clock::SECOND, fingerprint::mix, guest::FileNumbers, input::hash_of};
 use bytes::Bytes;
 use nix::{
-    libc::{S_IFDIR, S_IFMT, S_IFREG, S_IROTH, nlink_t, stat},
+    libc::{O_TMPFILE, S_IFDIR, S_IFMT, S_IFREG, S_IROTH, nlink_t, stat},
     sys::memfd::{MFdFlags, memfd_create},
     time::ClockId,
 };
@@ -15,8 +15,12 @@ use std::{
     io,
     os::{
         fd::{AsRawFd, OwnedFd},
-        unix::{fs::MetadataExt, net::UnixDatagram},
+        unix::{
+            fs::{MetadataExt, OpenOptionsExt},
+            net::UnixDatagram,
+        },
     },
+    path::Path,
 };
 
 /// The real numbers of a device and of a file on it.
@@ -32,7 +36,7 @@ impl Inode {
     }
 
     /// Returns the inode that stands for a device itself. No file has the number 0.
-    pub fn of_device(device: u64) -> Inode {
+    fn of_device(device: u64) -> Inode {
         Inode { device, number: 0 }
     }
 }
@@ -45,6 +49,13 @@ impl From<&fs::Metadata> for Inode {
 
 /// The state of deleted files is freed whenever there are so many more of them.
 const DELETED_STEP: usize = 4096;
+/// All file systems of the real machine seem to be one, with this device and size of blocks. A packed replay has only one.
+const HOST_DEVICE: u64 = 1;
+pub const BLOCK_BYTES: u16 = 4096;
+/// The unit of `st_blocks`.
+const SECTOR_BYTES: u64 = 512;
+/// New files in a private folder are numbered from here, however many it has at the start.
+const FIRST_NEW_NUMBER: u64 = 1 << 20;
 
 /// A time in seconds and ns.
 type RealTime = (i64, i64);
@@ -73,7 +84,7 @@ struct Unwatched {
     group: u32,
 }
 
-/// The inode numbers that programs see on a file system that continues an earlier one.
+/// The inode numbers that programs see in a private folder, or on a file system that continues an earlier one.
 #[derive(Default)]
 struct Renumbering {
     /// By their real numbers.
@@ -92,6 +103,11 @@ pub struct Inodes {
     /// The numbers that programs see, in the order of their first use.
     numbers: FxHashMap<Inode, u64>,
     numbered: u64,
+    /// The file systems in memory that the simulation has made. The real kernel numbers their files alike in each run.
+    own: FxHashSet<u64>,
+    /// How often the number of a file of the real machine was needed. A file keeps the count of its first time, so a hard
+    /// link that only one machine has changes no other number.
+    host_lookups: u64,
     /// By their devices.
     renumberings: FxHashMap<u64, Renumbering>,
     times: FxHashMap<Inode, Times>,
@@ -114,6 +130,12 @@ impl Inodes {
         let socket = UnixDatagram::unbound()?.into();
         let files = [pipe, socket, memfd_create(c"", MFdFlags::empty())?, File::open("/proc/self/ns/net")?.into()];
         let shared = files.into_iter().map(device).chain([Ok(anonymous)]).collect::<io::Result<_>>()?;
+        let mut renumberings = FxHashMap::default();
+        for folder in PRIVATE_FOLDERS.into_iter().chain(["/sys"]).filter(|folder| Path::new(folder).is_dir()) {
+            let newest = File::options().write(true).custom_flags(O_TMPFILE).open(folder)?.metadata()?;
+            let offset = FIRST_NEW_NUMBER.saturating_sub(newest.ino());
+            renumberings.insert(newest.dev(), Renumbering { offset, ..Renumbering::default() });
+        }
         // Files get their times from a clock that lags by some milliseconds.
         let start = ClockId::CLOCK_REALTIME.now()?;
         while ClockId::CLOCK_REALTIME_COARSE.now()? <= start {
@@ -125,8 +147,10 @@ impl Inodes {
             anonymous,
             proc: fs::metadata("/proc")?.dev(),
             numbers: FxHashMap::default(),
-            numbered: 1,
-            renumberings: FxHashMap::default(),
+            numbered: HOST_DEVICE,
+            own: renumberings.keys().copied().collect(),
+            host_lookups: 1,
+            renumberings,
             times: FxHashMap::default(),
             seen: FxHashMap::default(),
             attributes: FxHashMap::default(),
@@ -138,6 +162,19 @@ impl Inodes {
 
     pub(super) fn is_anonymous(&self, device: u64) -> bool {
         device == self.anonymous
+    }
+
+    pub fn add_own(&mut self, device: u64) {
+        self.own.insert(device);
+    }
+
+    /// Returns whether this is a file system of the real machine.
+    pub fn is_of_host(&self, device: u64) -> bool {
+        !self.own.contains(&device) && device != self.proc && !self.shared.contains(&device)
+    }
+
+    pub fn device_to_show(&mut self, device: u64) -> u64 {
+        if self.is_of_host(device) { HOST_DEVICE } else { self.number(Inode::of_device(device)) }
     }
 
     /// Forgets a file system, whose number the real kernel may give to another one.
@@ -184,6 +221,17 @@ impl Inodes {
     }
 }
 
+/// Replaces the fields that depend on the type of the file system.
+fn hide_file_system(status: &mut stat) {
+    if status.st_mode & S_IFMT == S_IFDIR {
+        status.st_size = BLOCK_BYTES.into();
+        // As in Btrfs, this says nothing about the number of subdirectories.
+        status.st_nlink = status.st_nlink.min(1);
+    }
+    status.st_blksize = BLOCK_BYTES.into();
+    status.st_blocks = ((status.st_size as u64).next_multiple_of(BLOCK_BYTES.into()) / SECTOR_BYTES) as i64;
+}
+
 impl Kernel {
     /// Changes a real status so that it is the same in each run.
     pub fn virtualize_status(&mut self, status: &mut stat) {
@@ -196,18 +244,17 @@ impl Kernel {
         status.st_mtime_nsec = times.modified.rem_euclid(SECOND);
         status.st_ctime = times.changed.div_euclid(SECOND);
         status.st_ctime_nsec = times.changed.rem_euclid(SECOND);
+        if self.inodes.is_of_host(device) {
+            hide_file_system(status);
+        }
         if self.appended.is_named(inode) {
             // The C library gives a stream a buffer of the size of a block, so it then keeps no line back.
             status.st_blksize = 1;
         }
-        status.st_dev = self.inodes.number(Inode::of_device(device));
+        status.st_dev = self.inodes.device_to_show(device);
+        status.st_ino = self.number_to_show(inode);
         if device == self.inodes.proc {
-            status.st_ino = 1;
             status.st_nlink = 1;
-        } else if self.inodes.shared.contains(&device) {
-            status.st_ino = self.inodes.number(inode);
-        } else {
-            status.st_ino = self.number_to_show(inode);
         }
     }
 
@@ -220,8 +267,15 @@ impl Kernel {
         self.times(copy).changed = changed;
     }
 
-    pub fn number_to_show(&self, Inode { device, number }: Inode) -> u64 {
+    pub fn number_to_show(&mut self, inode: Inode) -> u64 {
+        let Inode { device, number } = inode;
         match self.inodes.renumberings.get(&device) {
+            None if device == self.inodes.proc => 1,
+            None if self.inodes.shared.contains(&device) => self.inodes.number(inode),
+            None if self.inodes.is_of_host(device) => {
+                self.inodes.host_lookups += 1;
+                *self.inodes.numbers.entry(inode).or_insert(self.inodes.host_lookups)
+            }
             Some(all) if self.threads[&self.current].pid != self.first => {
                 all.of_copies.get(&number).copied().unwrap_or(number + all.offset)
             }

@@ -7,11 +7,16 @@ use super::{
 use crate::{Clock, cpu::Emulated};
 
 impl Kernel {
-    /// Returns `None` if the signal is meant for the program. Otherwise returns for how long the thread has to pause.
-    pub(super) fn emulate_instruction(&mut self, signal: i32) -> Option<Option<i64>> {
+    /// Returns `None` if the signal is meant for the program.
+    pub(super) fn emulate_instruction(&mut self, signal: i32) -> Option<Emulated> {
         let time = self.clocks().read(Clock::Monotonic, self.now + CALL_TIME) as u64;
         let tracee = &self.threads[&self.current].tracee;
-        Some(match self.emulator.emulate(tracee, signal, time, &mut self.entropy)? {
+        self.emulator.emulate(tracee, signal, time, &mut self.entropy)
+    }
+
+    /// Records an emulated instruction. Returns for how long the thread has to pause, if at all.
+    pub(super) fn pause_after_instruction(&mut self, emulated: Emulated) -> Option<i64> {
+        match emulated {
             Emulated::Model => None,
             Emulated::Time => {
                 self.spend(CALL_TIME);
@@ -24,6 +29,6 @@ impl Kernel {
                 self.thread().pace.note_work();
                 self.pause_before_call()
             }
-        })
+        }
     }
 }

@@ -29,6 +29,7 @@ use std::{
     path::Path,
     time::SystemTime,
 };
+use whitewater_linux::interface::set_host_name;
 
 pub const PROCESSORS: u64 = 2;
 /// The file with the memory that all processes share with the simulator. The path has less than 16 bytes.
@@ -41,7 +42,7 @@ pub(super) fn enter(simulation: &Simulation) -> io::Result<Option<UnixDatagram>>
     unshare(names | CloneFlags::CLONE_NEWNET | CloneFlags::CLONE_NEWIPC)
         .map_err(Refusal::to("create namespaces with `unshare`"))?;
     process::continue_in_child()?;
-    process::set_host_name("localhost").map_err(Refusal::to("name a host with `sethostname`"))?;
+    set_host_name("localhost").map_err(Refusal::to(Refusal::NAME_HOST))?;
     descriptor::start_loopback()?;
     umask(Mode::from_bits_truncate(0o022));
     // The simulator has a duplicate of the files of all processes, so it needs more than one of them.
@@ -70,12 +71,13 @@ fn claim_processor() -> io::Result<Option<UnixDatagram>> {
 fn mount_folders(simulation: &Simulation) -> io::Result<()> {
     let none = None::<&str>;
     // A file system that is unmounted outside must not stay in use here.
-    mount(none, "/", none, MsFlags::MS_SLAVE | MsFlags::MS_REC, none)?;
+    mount(none, "/", none, MsFlags::MS_SLAVE | MsFlags::MS_REC, none)
+        .map_err(Refusal::to("change its mounts with `mount`"))?;
     let open = |path: &Path| File::options().read(true).custom_flags(O_PATH).open(path);
     let sources = simulation.mounts.iter().filter_map(|(source, target)| Some((open(source).ok()?, target)));
     let sources = Vec::from_iter(sources);
     mount(Some("proc"), "/proc", Some("proc"), MsFlags::MS_NOSUID | MsFlags::MS_NODEV | MsFlags::MS_NOEXEC, none)
-        .map_err(Refusal::to("create a new /proc with `mount`"))?;
+        .map_err(Refusal::to(Refusal::MOUNT_PROC))?;
     let options = format!("size={FILE_BYTES_MAX},nr_inodes=1m,mode=1777");
     for folder in PRIVATE_FOLDERS.into_iter().chain(["/sys"]).filter(|folder| Path::new(folder).is_dir()) {
         mount(Some("tmpfs"), folder, Some("tmpfs"), MsFlags::MS_NOSUID | MsFlags::MS_NODEV, Some(options.as_str()))?;

@@ -12,6 +12,7 @@ mod inode;
 mod inspector;
 mod instruction;
 mod lap;
+pub mod layout;
 pub mod machine;
 mod messages;
 mod pace;
@@ -38,7 +39,7 @@ mod turn;
 
 pub use call::{Call, Progress, Question};
 pub use file::{Descriptor, FileId, Kind, with_normal_events};
-pub use inode::Inode;
+pub use inode::{BLOCK_BYTES, Inode};
 pub use process::{Missed, real_status};
 pub use schedule::{Alarm, AlarmKey};
 pub use scope::Scope;

@@ -1,7 +1,10 @@
 //! Finds the files in the memory of a thread, and names the thread and its place in the code for a warning.
 
 use super::{Kernel, real_status};
-use crate::linux::Tid;
+use crate::linux::{
+    Tid,
+    maps::{Maps, Region},
+};
 use std::{
     fs::{self, File},
     ops::Range,
@@ -19,16 +22,12 @@ pub struct Mapping {
 }
 
 impl Mapping {
-    /// Reads a line of `/proc/PID/maps`.
-    fn parse(line: &str) -> Option<Mapping> {
-        let hexadecimal = |text| u64::from_str_radix(text, 16).ok();
-        let mut fields = line.split(' ');
-        let (start, end) = fields.next()?.split_once('-')?;
+    fn of(region: Region<'_>) -> Option<Mapping> {
         Some(Mapping {
-            addresses: hexadecimal(start)?..hexadecimal(end)?,
-            is_private_code: fields.next()?.ends_with("xp"),
-            offset: hexadecimal(fields.next()?)?,
-            path: line[line.find('/')?..].to_owned(),
+            path: Some(region.name()).filter(|name| name.starts_with('/'))?.to_owned(),
+            is_private_code: region.rights.ends_with("xp"),
+            offset: region.backing().offset,
+            addresses: region.addresses,
         })
     }
 
@@ -52,8 +51,7 @@ impl Mapping {
 }
 
 pub fn mappings(tid: Tid) -> Vec<Mapping> {
-    let text = fs::read(format!("/proc/{tid}/maps")).unwrap_or_default();
-    String::from_utf8_lossy(&text).lines().filter_map(Mapping::parse).collect()
+    Maps::of(tid).regions().filter_map(Mapping::of).collect()
 }
 
 impl Kernel {

@@ -1,7 +1,7 @@
 //! The beginning and the end of processes and threads.
 
 use super::{
-    FileId, Host, Kernel, breakpoint::ProcessCode, inspector::Inspection, machine::SHARED_MEMORY,
+    FileId, Host, Kernel, breakpoint::ProcessCode, inspector::Inspection, layout::Layout, machine::SHARED_MEMORY,
     preemption::Preempted, sleep::IdleSleeps, stack::Code, turn::CALL_TIME,
 };
 use crate::{
@@ -48,6 +48,7 @@ pub struct Process {
     /// Whether its program has Go's runtime.
     pub(super) is_go: bool,
     pub limits: Limits,
+    pub layout: Layout,
     /// Whether it may be in another user namespace than the simulator, and so see other owners of files.
     pub may_have_own_users: bool,
     pub(super) inspection: Option<Inspection>,
@@ -116,6 +117,7 @@ impl Kernel {
             is_go: false,
             has_first_program: creator.is_none(),
             limits: Limits::default(),
+            layout: Layout::default(),
             may_have_own_users: false,
             inspection: None,
             code: None,
@@ -127,6 +129,7 @@ impl Kernel {
         if creator.is_some() {
             process.lineage.clone_from(&self.process().lineage);
             process.own_code = self.process().own_code.clone();
+            process.layout = self.process().layout.clone();
             process.limits = self.process().limits;
             process.has_first_program = self.process().has_first_program;
             process.may_have_own_users = self.process().may_have_own_users;
@@ -200,19 +203,24 @@ impl Kernel {
             self.patch_code();
         }
         self.patch_all_code();
-        if self.install_clock().is_none() {
+        if self.prepare_memory().is_none() {
             self.fail(format!("the simulator cannot give {} its clock; is that a 64-bit program?", self.program()));
         }
     }
 
-    fn install_clock(&mut self) -> Option<()> {
+    /// Notes that the current thread maps code.
+    pub fn note_new_code(&mut self) {
+        self.process().code = None;
+        self.process().own_code.is_loading = true;
+    }
+
+    /// Gives a new program its clock, its addresses and its random bytes.
+    fn prepare_memory(&mut self) -> Option<()> {
         let memory = self.memory;
         let hides_rdrand = self.recorder.so_far.hides_rdrand;
-        let vector = fs::read(format!("/proc/{}/auxv", self.current)).ok()?;
-        let entries = vector.as_chunks().0.as_chunks().0.iter().map(|entry| entry.map(u64::from_le_bytes));
-        let find = |wanted| entries.clone().find_map(|[key, value]| (key == wanted).then_some(value));
-        let vdso = find(AT_SYSINFO_EHDR)?;
-        let random = Pointer::<u8>::new(find(AT_RANDOM)?);
+        let mut layout = Layout::of(self.current)?;
+        let vdso = layout.get(AT_SYSINFO_EHDR);
+        let random = Pointer::<u8>::new(layout.get(AT_RANDOM));
         self.vdso.replace(self.current, vdso).ok()?;
         // The place of the 16 random bytes is free until the program starts.
         memory.write_array(random, format!("{SHARED_MEMORY}\0").as_bytes()).ok()?;
@@ -225,8 +233,11 @@ impl Kernel {
             let address = tracee.execute(SYS_mmap, registers![vdso::ADDRESS, vdso::BYTES, rights, flags, file, 0])?;
             tracee.execute(SYS_close, &[file])?;
             cpu::prepare_program(tracee, hides_rdrand)?;
-            (address as u64 == vdso::ADDRESS).then_some(())
+            (address as u64 == vdso::ADDRESS).then_some(())?;
+            layout.place_maps(tracee)
         })?;
+        layout.place_stack(&self.thread().tracee)?;
+        self.process().layout = layout;
         memory.write_array(random, &self.random_bytes(16)).ok()
     }
 

@@ -1,14 +1,13 @@
 //! The part of gdb's remote serial protocol that reads a process, sets breakpoints and goes on. A write to memory or to a
 //! register would make another run, so it is refused.
 
-use super::{Kernel, debugger::Session, real_status, thread_local};
+use super::{Kernel, debugger::Session, layout::Layout, real_status, thread_local};
 use crate::{
     cpu::registers,
     linux::{Memory, Pointer, Tid, descriptor},
 };
 use nix::unistd::geteuid;
 use std::{
-    fs,
     io::{BufRead, BufReader, ErrorKind, Read, Write},
     os::unix::net::{UnixListener, UnixStream},
 };
@@ -134,7 +133,7 @@ impl Kernel {
                 return Some(Order::parse(actions));
             }
             let answer = match request.strip_prefix("qXfer:auxv:read::") {
-                Some(part) => auxiliary_vector(session.pid, part),
+                Some(part) => self.processes.get(&session.pid).and_then(|it| auxiliary_vector(&it.layout, part)),
                 None => self.answer_in_text(session, &request).map(String::into_bytes),
             };
             session.connection.send(&answer.unwrap_or(ERROR.into()));
@@ -163,7 +162,7 @@ impl Kernel {
             "qGetTLSAddr" => {
                 let [tid, offset, module] = Vec::from_iter(rest.get(1..)?.split(','))[..] else { return None };
                 let tid = thread(tid)?;
-                let block = thread_local::block(tid, number(module)?)?;
+                let block = thread_local::block(tid, &self.processes[&session.pid].layout, number(module)?)?;
                 format!("{:x}", block.checked_add(number(offset)?)?)
             }
             "vCont?" => "vCont;c;C;s;S".to_owned(),
@@ -211,9 +210,9 @@ impl Kernel {
 }
 
 /// gdb finds the address of the program and its libraries by this vector.
-fn auxiliary_vector(pid: Tid, part: &str) -> Option<Vec<u8>> {
+fn auxiliary_vector(layout: &Layout, part: &str) -> Option<Vec<u8>> {
     let (offset, length) = extent(part)?;
-    let vector = fs::read(format!("/proc/{pid}/auxv")).ok()?;
+    let vector = layout.vector_bytes();
     let rest = vector.get(offset as usize..)?;
     let mark = if rest.len() > length { b"m" } else { b"l" };
     Some([mark, &rest[..rest.len().min(length)]].concat())

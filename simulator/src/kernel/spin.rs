@@ -83,7 +83,7 @@ impl Kernel {
                     let used = process::user_time(pid);
                     blocked = if used == mem::replace(&mut last_used, used) { blocked + TICK } else { Duration::ZERO };
                     if blocked > BLOCKING_MAX {
-                        let call = crate::calls::name(self.thread().tracee.call_number());
+                        let call = crate::calls::name(self.thread().tracee.last_call().number);
                         self.fail(format!("{} waits in the real kernel, in or after the call {call}", self.program()));
                     } else if blocked > 50 * TICK && self.is_zombie(self.current) {
                         awaited = -1;

@@ -3,12 +3,12 @@
 //! The loader numbers the modules that have such variables in the order of its list, from 1. A word near the thread
 //! pointer leads to a table with the block of each module. After `dlclose`, the numbers of later modules may differ.
 
+use super::layout::Layout;
 use crate::{
     cpu::registers,
     linux::{Memory, Pointer, Tid},
 };
 use nix::libc::{AT_PHDR, AT_PHNUM, PT_TLS};
-use std::fs;
 
 /// Offsets in `struct link_map`.
 const NAME: u64 = 8;
@@ -23,10 +23,10 @@ const MODULES_MAX: usize = 4096;
 const MUSL_LOADER: &[u8] = b"/lib/ld-musl";
 
 /// Returns the address of a module's block. `module` is its `struct link_map`, or 0 for a static program.
-pub(super) fn block(tid: Tid, module: u64) -> Option<u64> {
+pub(super) fn block(tid: Tid, layout: &Layout, module: u64) -> Option<u64> {
     let mut number = 1;
     for earlier in list(tid, module, PREVIOUS).skip(1) {
-        number += u64::from(has_variables(tid, earlier)?);
+        number += u64::from(has_variables(tid, layout, earlier)?);
     }
     let is_musl = |module: u64| {
         let name = Pointer::<u8>::new(word(tid, module, NAME).unwrap_or(0));
@@ -48,18 +48,12 @@ fn list(tid: Tid, first: u64, link: u64) -> impl Iterator<Item = u64> {
     modules.take_while(|module| *module != 0).take(MODULES_MAX)
 }
 
-fn has_variables(tid: Tid, module: u64) -> Option<bool> {
+fn has_variables(tid: Tid, layout: &Layout, module: u64) -> Option<bool> {
     let base = word(tid, module, 0)?;
     // A program with fixed addresses has no base.
     let (headers, count) = match base {
-        0 => (auxiliary(tid, AT_PHDR)?, auxiliary(tid, AT_PHNUM)?),
+        0 => (layout.get(AT_PHDR), layout.get(AT_PHNUM)),
         _ => (base.checked_add(word(tid, base, HEADERS)?)?, word(tid, base, HEADER_COUNT)? & 0xffff),
     };
     Some((0..count).filter_map(|index| word(tid, headers, index * HEADER_BYTES)).any(|kind| kind as u32 == PT_TLS))
-}
-
-fn auxiliary(tid: Tid, wanted: u64) -> Option<u64> {
-    let vector = fs::read(format!("/proc/{tid}/auxv")).ok()?;
-    let mut entries = vector.as_chunks().0.as_chunks().0.iter().map(|entry| entry.map(u64::from_le_bytes));
-    entries.find_map(|[key, value]| (key == wanted).then_some(value))
 }

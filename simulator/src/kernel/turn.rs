@@ -4,16 +4,14 @@ use super::{Call, Kernel, Reply, Stop};
 use crate::{
     Clock, START_NS, calls,
     clock::{MICROSECOND, NEVER},
+    cpu::Emulated,
     digest,
     linux::{
         Event, Invocation, Memory, Tid,
         vdso::{self, READING_TIME, Reading},
     },
 };
-use nix::libc::{
-    MAP_SHARED, PROT_WRITE, SIGCHLD, SIGSYS, STDERR_FILENO, SYS_close, SYS_execve, SYS_execveat, SYS_mmap,
-    SYS_mprotect, SYS_shmat,
-};
+use nix::libc::{PROT_WRITE, SIGCHLD, SIGSYS, STDERR_FILENO, SYS_close, SYS_execve, SYS_execveat, SYS_mmap, SYS_shmat};
 use rand::RngExt;
 use std::{fmt::Arguments, io::Write, mem};
 
@@ -23,6 +21,8 @@ pub const CALL_TIME: i64 = MICROSECOND;
 const CALLS_PER_TURN: u32 = 16;
 /// A thread that only changes its signal mask so often in a row probably spins.
 const SILENT_STOPS_MAX: u32 = 2_000_000;
+/// After so many stops in a row that leave no trace, a thread makes way, because it may wait for another one.
+const TRACELESS_STOPS_MAX: u64 = 20_000;
 /// The `si_code` of a SIGSYS from a filter.
 const SYS_SECCOMP: i32 = 1;
 
@@ -68,6 +68,7 @@ impl Kernel {
         self.current = tid;
         self.memory = Memory(tid);
         let mut signal = 0;
+        let mut traceless = 0;
         while self.end.is_none() {
             self.call = Call::default();
             if let Some(pause) = self.threads[&self.current].pause.filter(|pause| pause.until > self.now) {
@@ -83,7 +84,22 @@ impl Kernel {
                     return;
                 }
             }
+            let earlier = mem::take(&mut traceless);
+            if earlier == 0 {
+                self.show_clocks();
+            }
             let Some(event) = self.run_code(mem::take(&mut signal)) else { continue };
+            let emulated = if let Event::Signal(number) = event { self.emulate_instruction(number) } else { None };
+            // These stops leave no trace, not even in the steps of the clocks. A run would otherwise depend on when a heap
+            // grows, and on whether the CPU can trap `cpuid`.
+            if matches!(emulated, Some(Emulated::Model)) || event == Event::Call && self.take_memory_call() {
+                traceless = earlier + 1;
+                if traceless == TRACELESS_STOPS_MAX && !self.is_exempt() {
+                    let pause = self.spin_pause();
+                    return self.park(self.now + pause);
+                }
+                continue;
+            }
             let pause = match event {
                 Event::Call => self.begin_call(),
                 Event::Cloned { is_vfork } => self.add_child(is_vfork),
@@ -91,12 +107,13 @@ impl Kernel {
                     self.begin_program();
                     None
                 }
-                Event::Signal(number) => self.emulate_instruction(number).unwrap_or_else(|| {
+                Event::Signal(_) if let Some(emulated) = emulated => self.pause_after_instruction(emulated),
+                Event::Signal(number) => {
                     self.note_crash_signal(number);
                     signal = self.deliver(number);
                     self.show_signal_to_gdb(number);
                     None
-                }),
+                }
                 Event::Halted | Event::Returned => Some(self.spin_pause()),
                 Event::Ended(code) => return self.note_death(code),
             };
@@ -106,20 +123,34 @@ impl Kernel {
         }
     }
 
-    /// Lets the thread run until its next event. [`Event::Halted`] means that it spins, and `None` that it has begun a pause.
-    fn run_code(&mut self, signal: i32) -> Option<Event> {
+    fn show_clocks(&mut self) {
         let readings_max = self.readings_without_call();
         let clocks = self.clocks();
         let show = |clock| Reading { time: clocks.read(clock, self.now), step: clocks.advance(clock, READING_TIME) };
         self.vdso.set(show(Clock::Monotonic), show(Clock::Wall), readings_max);
+    }
+
+    /// Lets the thread run until its next event. [`Event::Halted`] means that it spins, and `None` that it has begun a pause.
+    fn run_code(&mut self, signal: i32) -> Option<Event> {
+        let earlier = self.vdso.readings();
         let event = match self.breakpoints.probes.need_breakpoints() {
             true => self.run_through_breakpoints(signal),
             false => Some(self.still_spins().unwrap_or_else(|| self.resume(signal))),
         };
-        let readings = self.vdso.take_readings();
-        self.thread().pace.count_readings(readings);
-        self.spend(vdso::time_of(readings));
+        let readings = self.vdso.readings().max(earlier);
+        self.thread().pace.count_readings(readings - earlier);
+        self.spend(vdso::time_of(readings) - vdso::time_of(earlier));
         event
+    }
+
+    /// Reads the call that has stopped the thread. Serves it and returns true if it only changes private memory.
+    fn take_memory_call(&mut self) -> bool {
+        let Invocation { number, arguments } = self.thread().tracee.begin_call();
+        let Some(handler) = calls::of_private_memory(number, arguments) else { return false };
+        self.call = Call { number, arguments, ..Call::default() };
+        let reply = handler(self);
+        self.give(&reply);
+        true
     }
 
     fn resume(&mut self, mut signal: i32) -> Event {
@@ -175,18 +206,7 @@ impl Kernel {
     fn begin_call(&mut self) -> Option<i64> {
         let begun = self.now;
         let thread = self.thread();
-        let Invocation { number, arguments } = thread.tracee.begin_call();
-        if number == SYS_mprotect {
-            // This leaves no trace, so that a run does not depend on when a heap grows.
-            self.note_writable(arguments[0]..arguments[0].saturating_add(arguments[1]));
-            return None;
-        }
-        if number == SYS_mmap && arguments[3] & MAP_SHARED as u64 == 0 {
-            // A private map causes a stop only if it has code. That leaves no trace either.
-            self.process().code = None;
-            self.process().own_code.is_loading = true;
-            return None;
-        }
+        let Invocation { number, arguments } = thread.tracee.last_call();
         thread.call = Some(Call { number, arguments, begun, ..Call::default() });
         if number == SYS_close {
             self.patch_code();
@@ -220,25 +240,9 @@ impl Kernel {
         self.thread().pace.end_wait(now);
         let reply: Reply = self.serve();
         let Call { number, arguments, .. } = self.call;
-        match reply {
-            Ok(result) => self.thread().tracee.finish(result),
-            Err(Stop::Error(error)) => self.thread().tracee.finish(-(error as i64)),
-            Err(Stop::Signal(code)) => self.thread().tracee.finish_for_signal(code),
-            Err(Stop::Pass) => self.thread().tracee.pass(),
-            Err(Stop::Gone) => {}
-            Err(Stop::Unsupported(detail)) => {
-                let call = format!("{} {detail}", calls::name(number));
-                self.fail(format!(
-                    "{} made the call {}, which the simulator cannot serve",
-                    self.program(),
-                    call.trim_end()
-                ));
-            }
-            Err(Stop::Exhausted(error)) => self.fail_for_limit(error),
-            Err(Stop::Park) => {
-                self.park_call();
-                return false;
-            }
+        self.give(&reply);
+        if reply == Err(Stop::Park) {
+            return false;
         }
         let error = match reply {
             Err(Stop::Error(error)) => -(error as i64),
@@ -260,6 +264,27 @@ impl Kernel {
         let Some(pause) = self.pause_after_call() else { return true };
         self.park(self.now + pause);
         false
+    }
+
+    /// Carries out the reply to the current call.
+    fn give(&mut self, reply: &Reply) {
+        match *reply {
+            Ok(result) => self.thread().tracee.finish(result),
+            Err(Stop::Error(error)) => self.thread().tracee.finish(-(error as i64)),
+            Err(Stop::Signal(code)) => self.thread().tracee.finish_for_signal(code),
+            Err(Stop::Pass) => self.thread().tracee.pass(),
+            Err(Stop::Gone) => {}
+            Err(Stop::Unsupported(detail)) => {
+                let call = format!("{} {detail}", calls::name(self.call.number));
+                self.fail(format!(
+                    "{} made the call {}, which the simulator cannot serve",
+                    self.program(),
+                    call.trim_end()
+                ));
+            }
+            Err(Stop::Exhausted(error)) => self.fail_for_limit(error),
+            Err(Stop::Park) => self.park_call(),
+        }
     }
 
     fn park_call(&mut self) {

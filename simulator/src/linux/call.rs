@@ -43,9 +43,9 @@ impl Tracee {
         own
     }
 
-    /// Returns the number of the thread's last call.
-    pub fn call_number(&self) -> i64 {
-        self.call.own.number
+    /// Returns the thread's last call.
+    pub fn last_call(&self) -> Invocation {
+        self.call.own
     }
 
     /// Returns the registers of a thread that is in a call, with the arguments that the program has given.

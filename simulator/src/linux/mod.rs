@@ -7,6 +7,7 @@ mod call;
 pub mod descriptor;
 pub mod elf;
 pub mod limit;
+pub mod maps;
 mod memory;
 mod plain;
 mod pointer;

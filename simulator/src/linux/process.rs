@@ -115,28 +115,31 @@ pub fn user_time(pid: Tid) -> Duration {
     nix::time::ClockId::from_raw(!pid << 3 | 1).now().map_or(Duration::ZERO, Duration::from)
 }
 
-pub fn set_host_name(name: &str) -> Result<(), Errno> {
-    // SAFETY: the kernel reads only the bytes of the name.
-    Errno::result(unsafe { sethostname(name.as_ptr().cast(), name.len()) }).map(drop)
-}
-
-/// A call that the filter lets pass, unless one of its arguments has certain bits.
+/// A call that the filter lets pass, unless one of its arguments has certain bits or is too great.
 pub struct Unseen {
     pub number: i64,
     /// The positions of such arguments, each with the bits.
     pub unless: Vec<(usize, i32)>,
+    /// The position of an argument, and its greatest value.
+    pub up_to: Option<(usize, u32)>,
 }
 
 fn filter(unseen: &[Unseen]) -> Filter {
     let mut rules = Vec::new();
-    for &Unseen { number, ref unless } in unseen {
+    for &Unseen { number, ref unless, .. } in unseen {
         for &(argument, bits) in unless {
             let conditions = vec![Condition::HasAny { argument, bits: bits as u32 }];
             rules.push(Rule { call: number, conditions, action: Action::Trace });
         }
         rules.push(Rule { call: number, conditions: Vec::new(), action: Action::Allow });
     }
-    Filter::new(&rules, Action::Trace, Action::Trap)
+    let mut filter = Filter::new(&rules, Action::Trace, Action::Trap);
+    for call in unseen {
+        if let Some((argument, limit)) = call.up_to {
+            filter.trace_above(call.number, argument, limit);
+        }
+    }
+    filter
 }
 
 /// Starts a traced program with the same addresses and signal actions in each run. A seccomp filter stops the program at

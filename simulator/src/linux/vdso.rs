@@ -103,6 +103,7 @@ impl Vdso {
     /// Sets the clocks for the thread that runs next, and the number of readings after which it makes a call.
     pub fn set(&self, monotonic: Reading, wall: Reading, readings_max: usize) {
         assert!(readings_max <= READINGS_MAX, "each reading has its steps");
+        self.page.readings.store(0, Relaxed);
         self.page.readings_max.store(readings_max as i64, Relaxed);
         for (shared, reading) in [(&self.page.monotonic, monotonic), (&self.page.wall, wall)] {
             shared.time.store(reading.time, Relaxed);
@@ -110,10 +111,10 @@ impl Vdso {
         }
     }
 
-    /// Returns how often the time was read since the last call.
-    pub fn take_readings(&self) -> usize {
+    /// Returns how often the time was read since the clocks were set.
+    pub fn readings(&self) -> usize {
         // Any program can write to the page.
-        self.page.readings.swap(0, Relaxed).clamp(0, READINGS_MAX as i64) as usize
+        self.page.readings.load(Relaxed).clamp(0, READINGS_MAX as i64) as usize
     }
 }
 

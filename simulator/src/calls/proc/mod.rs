@@ -2,6 +2,7 @@
 
 mod link;
 mod machine;
+mod maps;
 mod mounts;
 mod network;
 mod protocols;
@@ -16,11 +17,9 @@ use nix::{errno::Errno, libc::AT_FDCWD};
 use std::fs;
 
 /// The real files of a process that are the same in each run.
-const OF_PROCESS: [&str; 16] = [
-    "maps",
+const OF_PROCESS: [&str; 14] = [
     "cmdline",
     "environ",
-    "auxv",
     "comm",
     "exe",
     "cwd",
@@ -39,16 +38,16 @@ const SIMULATOR: Tid = 1;
 const MISSING_MAX: usize = 1000;
 
 impl Kernel {
-    /// Returns the text of a made-up file, or `None` if the real file is opened.
+    /// Returns the content of a made-up file, or `None` if the real file is opened.
     pub(super) fn made_up_file(
         &mut self,
         directory: Descriptor,
         path: &[u8],
         is_directory: bool,
-    ) -> Reply<Option<String>> {
+    ) -> Reply<Option<Vec<u8>>> {
         let path = self.absolute_path(directory, path);
         if path.strip_prefix("/sys/block/").and_then(|rest| rest.strip_suffix("/stat")) == Some(BLOCK_DEVICE) {
-            return Ok(Some(self.storage.counters()));
+            return Ok(Some(self.storage.counters().into()));
         }
         let Some(path) = path.strip_prefix("/proc/") else { return Ok(None) };
         let parts: Vec<&str> = path.split('/').filter(|part| !["", "."].contains(part)).collect();
@@ -71,11 +70,14 @@ impl Kernel {
             // The arguments and the environment of the simulator itself are no inputs.
             (Some(SIMULATOR), ["cmdline" | "environ"]) => Some(String::new()),
             (_, [name, ..]) if OF_PROCESS.contains(name) => return Ok(None),
+            (Some(tid), ["auxv"]) => {
+                return Ok(self.threads.get(&tid).map(|thread| self.processes[&thread.pid].layout.vector_bytes()));
+            }
             (Some(tid), ["net", name]) => self.file_of_network(tid, name),
             (Some(tid), [name]) => self.file_of_thread(tid, name),
             _ => None,
         };
-        Ok(Some(text.ok_or(Errno::ENOENT)?))
+        Ok(Some(text.ok_or(Errno::ENOENT)?.into()))
     }
 
     fn absolute_path(&self, Descriptor(directory): Descriptor, path: &[u8]) -> String {

@@ -1,11 +1,7 @@
 //! The lists of mounts. They have the root, `/proc`, `/dev`, and the file systems in memory that belong to the simulation.
 //! The other mounts of the real machine are left out.
 
-use crate::{
-    FILE_BYTES_MAX,
-    kernel::{Inode, Kernel},
-    linux::Tid,
-};
+use crate::{FILE_BYTES_MAX, kernel::Kernel, linux::Tid};
 use nix::libc::{major, makedev, minor};
 use std::{collections::BTreeMap, fs, os::unix::fs::MetadataExt};
 
@@ -51,7 +47,7 @@ impl Kernel {
         for (path, Mount { source, kind, device }) in mounts(tid)? {
             // A mount has its position as its ID, and the paths are sorted, so the root is the first one.
             let parent = paths.iter().rposition(|other| path.starts_with(&format!("{other}/"))).unwrap_or(0) + 1;
-            let device = self.inodes.number(Inode::of_device(device));
+            let device = self.inodes.device_to_show(device);
             let id = paths.len() + 1;
             text += &format!("{id} {parent} {}:{} / {path} rw - {kind} {source} rw\n", major(device), minor(device));
             paths.push(path);

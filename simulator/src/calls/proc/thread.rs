@@ -53,7 +53,7 @@ impl Kernel {
             "stat" => {
                 let show = |(number, real): (usize, String)| match number {
                     field::PID | field::PARENT | field::GROUP | field::SESSION | field::THREADS => real,
-                    field::STACK_BOTTOM if tid != SIMULATOR => real,
+                    field::STACK_BOTTOM => process.map_or(0, |process| process.layout.stack).to_string(),
                     field::NAME => format!("({real})"),
                     field::STATE => state.to_owned(),
                     field::PRIORITY => "20".to_owned(),
@@ -71,6 +71,7 @@ impl Kernel {
             "io" => IO_COUNTERS.map(|name| format!("{name}: 0\n")).concat(),
             "cgroup" => "0::/\n".to_owned(),
             "oom_score_adj" => "0\n".to_owned(),
+            "maps" => self.list_maps(tid),
             "mounts" => self.mount_table(tid)?,
             "mountinfo" => self.mount_info(tid)?,
             "peers" => self.peers(tid),

@@ -3,10 +3,7 @@
 //! Linux can make the counter fault only since 6.12. So each such instruction in a file loses its upper half, which makes it
 //! a `udf`. The lower half still says what it reads. Only generated code depends on the kernel.
 
-use super::{
-    model,
-    word::{self, Word, words},
-};
+use super::word::{self, Word, words};
 use crate::{
     calls::argument::registers,
     clock::SECOND,
@@ -43,7 +40,7 @@ pub fn prepare_program(tracee: &mut Tracee, _has_traps: bool) -> Option<()> {
     tracee.execute(SYS_prctl, registers![PR_SET_TSC, PR_TSC_SIGSEGV, 0, 0, 0])?;
     // Pointer authentication would sign return addresses with random keys.
     tracee.execute(SYS_prctl, registers![PR_PAC_SET_ENABLED_KEYS, ALL_ADDRESS_KEYS, 0, 0, 0])?;
-    model::show_features(Memory(tracee.tid), Pointer::new(tracee.read_registers().sp)).ok()
+    Some(())
 }
 
 fn is_emulated(word: Word) -> bool {

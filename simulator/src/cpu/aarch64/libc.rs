@@ -5,6 +5,8 @@
 pub use nix::libc::*;
 
 pub const SYS_io_pgetevents: i64 = 292;
+/// Only x86-64 has this flag.
+pub const MAP_32BIT: i32 = 0;
 
 /// Gives numbers to the calls that this processor lacks. No program can ask for one, because Linux reads only 32 bits. A
 /// filter also sees only those, and they are negative.

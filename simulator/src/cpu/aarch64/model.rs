@@ -3,14 +3,7 @@
 //! Libraries choose their code by the auxiliary vector, so a run would otherwise depend on the machine. Without the feature
 //! `cpuid`, they do not read the registers that identify the real CPU.
 
-use crate::linux::{Memory, Pointer};
-use nix::{
-    errno::Errno,
-    libc::{AT_HWCAP, AT_HWCAP2, AT_NULL, getauxval},
-};
-
-const AT_HWCAP3: u64 = 29;
-const AT_HWCAP4: u64 = 30;
+use nix::libc::{AT_HWCAP, getauxval};
 
 /// The bit of each feature in AT_HWCAP, and its name in `/proc/cpuinfo`.
 #[rustfmt::skip]
@@ -39,21 +32,6 @@ pub fn cpuinfo(cpu: u64) -> String {
     fields.map(|(name, value)| format!("{name}: {value}\n")).concat() + "\n"
 }
 
-/// Changes the auxiliary vector of a new program. On its stack, that follows the number of arguments, the arguments, and
-/// the environment. Both lists end with a null pointer.
-pub(super) fn show_features(memory: Memory, stack: Pointer<u64>) -> Result<(), Errno> {
-    let mut variable = stack.element(memory.read(stack)? as usize + 2);
-    while memory.read(variable)? != 0 {
-        variable = variable.element(1);
-    }
-    let mut key = variable.element(1);
-    loop {
-        match memory.read(key)? {
-            AT_NULL => return Ok(()),
-            AT_HWCAP => memory.write(key.element(1), &features().map(|(bit, _)| 1 << bit).sum())?,
-            AT_HWCAP2 | AT_HWCAP3 | AT_HWCAP4 => memory.write(key.element(1), &0)?,
-            _ => {}
-        }
-        key = key.element(2);
-    }
+pub fn capabilities(real: u64) -> u64 {
+    FEATURES.iter().map(|(bit, _)| real & 1 << bit).sum()
 }

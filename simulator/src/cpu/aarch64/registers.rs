@@ -58,6 +58,10 @@ pub fn with_call(mut all: user_regs_struct, call: Invocation) -> user_regs_struc
     all
 }
 
+pub fn with_start(all: user_regs_struct, instruction: u64, stack: u64) -> user_regs_struct {
+    user_regs_struct { pc: instruction, sp: stack, ..all }
+}
+
 pub fn frame(all: &user_regs_struct) -> Frame {
     let [.., base, link] = all.regs;
     Frame { instruction: all.pc, stack: all.sp, base, link: Some(link) }

@@ -2,17 +2,17 @@
 
 use super::places::CALL;
 use crate::linux::vdso::{CODE, Page, SharedClock};
-use nix::libc::{ENOSYS, SYS_clock_gettime, SYS_gettimeofday};
+use nix::libc::{ENOSYS, SYS_clock_getres, SYS_clock_gettime, SYS_gettimeofday};
 use std::{arch::global_asm, io, mem::offset_of};
 use whitewater_linux::vdso::{self, CLOCKS, Patch};
 
 /// The place of the shared memory in each traced process. Kernels have addresses of 39 to 52 bits, so it is a low one.
 /// Programs with fixed addresses end below it, and sanitizers allow it.
 pub const ADDRESS: u64 = 0xf000_0000;
-/// The distance between the functions: clock_gettime, gettimeofday, and getrandom, which fails.
+/// The distance between the functions: clock_gettime, gettimeofday, clock_getres, and getrandom, which fails.
 const SPACING: u64 = 128;
-/// The room in the vDSO for a `svc` and three far jumps.
-const ROOM_BYTES: u64 = 40;
+/// The room in the vDSO for a `svc` and four far jumps.
+const ROOM_BYTES: u64 = 52;
 
 global_asm!(
     ".pushsection .rodata",
@@ -41,11 +41,14 @@ global_asm!(
     "8: svc 0; ret",
     "9: .word 1000000000",
     ".org whitewater_simulated_vdso + 2 * {spacing}",
+    "   mov x8, {clock_getres}; b 8b",
+    ".org whitewater_simulated_vdso + 3 * {spacing}",
     "   mov x0, -{missing}; ret",
     ".org whitewater_simulated_vdso + 512",
     ".popsection",
     clock_gettime = const SYS_clock_gettime,
     gettimeofday = const SYS_gettimeofday,
+    clock_getres = const SYS_clock_getres,
     missing = const ENOSYS,
     spacing = const SPACING,
     page = const ADDRESS,
@@ -77,6 +80,7 @@ pub fn patches() -> io::Result<(Vec<Patch>, u64)> {
         return Err(io::Error::other("the code with which processes read the time has no room for a change"));
     }
     let mut functions = CLOCKS.iter().map(|(name, _)| vdso::offset_of(name)).collect::<io::Result<Vec<_>>>()?;
+    functions.push(vdso::offset_of(c"__kernel_clock_getres")?);
     functions.extend(vdso::offset_of(c"__kernel_getrandom"));
     let mut code = CALL.to_vec();
     let mut patches = Vec::new();

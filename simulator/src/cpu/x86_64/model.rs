@@ -95,6 +95,13 @@ pub fn describe(leaf: u32, subleaf: u32, real: impl Fn(u32, u32) -> Answer) -> A
     answer
 }
 
+/// Returns the value of AT_HWCAP that programs get for the real one.
+pub fn capabilities(real: u64) -> u64 {
+    /// The features that each x86-64 CPU has.
+    const BASELINE: u64 = 0x078b_fbff;
+    real & BASELINE
+}
+
 /// Returns the part of `/proc/cpuinfo` for one CPU.
 pub fn cpuinfo(cpu: u64) -> String {
     let fields = [

@@ -72,6 +72,10 @@ pub fn with_call(all: user_regs_struct, call: Invocation) -> user_regs_struct {
     user_regs_struct { orig_rax: call.number as u64, rdi, rsi, rdx, r10, r8, r9, ..all }
 }
 
+pub fn with_start(all: user_regs_struct, instruction: u64, stack: u64) -> user_regs_struct {
+    user_regs_struct { rip: instruction, rsp: stack, ..all }
+}
+
 pub fn frame(all: &user_regs_struct) -> Frame {
     Frame { instruction: all.rip, stack: all.rsp, base: all.rbp, link: None }
 }

@@ -63,6 +63,7 @@ fn calling(number: i64) -> Vec<u8> {
 pub fn patches() -> io::Result<(Vec<Patch>, u64)> {
     let getcpu = vdso::offset_of(c"__vdso_getcpu")?;
     let mut patches = vec![Patch { offset: getcpu, code: calling(SYS_getcpu) }];
+    patches.push(Patch { offset: vdso::offset_of(c"__vdso_clock_getres")?, code: calling(SYS_clock_getres) });
     for (number, (name, _)) in (0..).zip(CLOCKS) {
         // movabs rax, ADDRESS; jmp rax
         let code = [&[0x48, 0xb8][..], &(CODE + 128 * number).to_le_bytes(), &[0xff, 0xe0]].concat();
