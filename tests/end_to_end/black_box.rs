@@ -39,7 +39,7 @@ fn posix_takes_a_segment_whose_name_was_not_synced() {
 
 /// The leader is cut off while it has a lease. One follower restarts, and the clock of the other makes it stand early.
 #[test]
-#[cfg(target_arch = "x86_64")]
+#[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
 #[ignore = "needs a sandbox"]
 fn a_fast_clock_shows_a_forgotten_promise() {
     let faults = r#"
@@ -67,7 +67,7 @@ fn elections_are_counted_without_a_trace() {
 
 /// The old leader answers reads for some milliseconds after its successor has taken a write.
 #[test]
-#[cfg(target_arch = "x86_64")]
+#[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
 #[ignore = "needs a sandbox"]
 fn the_sources_for_clusters_find_mistakes_of_their_kinds() {
     for (source, bug) in [

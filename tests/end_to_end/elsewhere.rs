@@ -3,6 +3,7 @@
 use super::{Folder, folder, small_system::SmallSystem, stderr, stdout, whitewater};
 use nix::unistd::getuid;
 use std::{
+    env::consts::ARCH,
     fs,
     os::unix::process::CommandExt,
     path::{Path, PathBuf},
@@ -220,6 +221,35 @@ fn the_findings_of_a_search_share_their_packed_files_also_after_a_merge() {
     let list = fs::read_to_string(run.join("packed.txt")).expect("a list");
     assert!(list.contains("/secret\n") && !list.contains("unread") && !run.join("packed").exists(), "{list}");
     assert!(said(whitewater_in(project.path(), "replay --packed").arg(run), 1).contains(EXACT));
+}
+
+#[test]
+#[ignore = "needs a sandbox, Python and a static C library"]
+fn a_packed_replay_has_the_same_addresses_and_numbers_of_files() {
+    let project = folder();
+    shell(project.path(), &format!("cp -r '{}'/tests/end_to_end/probes/* . && ./build", env!("CARGO_MANIFEST_DIR")));
+    let (output, _) = output_of(project.path(), "--pack");
+    for fact in ["*grown = 7 0", "fcntl(file, F_GETFD) = 1 0", "these are all the facts"] {
+        assert!(output.contains(fact), "{output}");
+    }
+    let replay = said(&mut whitewater_in(project.path(), "replay latest --packed --out again"), 1);
+    assert!(replay.contains(EXACT), "{replay}");
+    shell(project.path(), "diff runs/latest/commands/output.txt again/*/commands/output.txt");
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_run_of_another_architecture_is_refused_as_packed_and_otherwise_repeated() {
+    let project = folder();
+    failing_script(project.path(), "true");
+    output_of(project.path(), "--pack");
+    shell(project.path(), &format!("sed -i 's/\"{ARCH}\"/\"riscv64\"/' runs/latest/simulation.json"));
+    failing_script(project.path(), "ls");
+    let reason = format!("the run was made on riscv64, and this machine is {ARCH}");
+    let refusal = said(&mut whitewater_in(project.path(), "replay latest --packed"), 254);
+    assert!(refusal.contains(&reason), "{refusal}");
+    let replay = said(&mut whitewater_in(project.path(), "replay latest"), 1);
+    assert!(replay.contains(&reason) && !replay.contains("--packed"), "{replay}");
 }
 
 #[test]

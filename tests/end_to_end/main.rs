@@ -5,7 +5,7 @@ mod aftermath;
 mod aiming;
 mod answers;
 mod applications;
-#[cfg(target_arch = "x86_64")]
+#[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
 mod assertions;
 mod bad_input;
 mod bench;
@@ -14,14 +14,14 @@ mod blame;
 mod bugs;
 mod check;
 mod clients;
-#[cfg(target_arch = "x86_64")]
+#[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
 mod clocks;
 mod comebacks;
-#[cfg(target_arch = "x86_64")]
+#[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
 mod commands;
 mod compare;
 mod coordination;
-#[cfg(target_arch = "x86_64")]
+#[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
 mod crash_points;
 mod described_system;
 mod descriptions;
@@ -32,7 +32,7 @@ mod endings;
 mod events;
 mod evidence;
 mod examples;
-#[cfg(target_arch = "x86_64")]
+#[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
 mod excuses;
 mod explain;
 mod fail_overs;
@@ -42,12 +42,12 @@ mod help;
 mod hosts;
 mod identity;
 mod inside_faults;
-#[cfg(target_arch = "x86_64")]
+#[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
 mod layouts;
-#[cfg(target_arch = "x86_64")]
+#[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
 mod leases;
 mod log;
-#[cfg(target_arch = "x86_64")]
+#[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
 mod lost_writes;
 mod machine;
 mod maelstrom;
@@ -63,13 +63,13 @@ mod paths;
 mod processes;
 mod promises;
 mod quoting;
-#[cfg(target_arch = "x86_64")]
+#[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
 mod races;
 mod raft_messages;
-#[cfg(target_arch = "x86_64")]
+#[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
 mod reboots;
 mod replicas;
-#[cfg(target_arch = "x86_64")]
+#[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
 mod restarts;
 mod retry;
 mod rolling;
@@ -81,7 +81,7 @@ mod search;
 mod serve;
 mod shrink;
 mod shutdowns;
-#[cfg(target_arch = "x86_64")]
+#[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
 mod simulated_calls;
 mod simulation;
 mod small_system;
@@ -89,7 +89,7 @@ mod snapshots;
 mod starts;
 mod stops;
 mod systems;
-#[cfg(target_arch = "x86_64")]
+#[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
 mod tutorial;
 mod up;
 mod workloads;

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use simulator::{Fingerprint, TIME_ONLY};
 use std::{
+    env::consts::ARCH,
     fs,
     io::{BufRead, BufReader},
     path::{Path, PathBuf},
@@ -31,6 +32,8 @@ pub struct Record {
     pub(super) is_stopped: bool,
     /// The kernel and the processor. In earlier versions, it also has the user.
     machine: String,
+    #[serde(default = "first_architecture")]
+    architecture: String,
     pub(super) environment: Environment,
     pub(super) job: Job,
     /// The path from [the project](Project) to the folder of the system file.
@@ -42,6 +45,11 @@ pub struct Record {
     pub(super) keeping: Option<Keeping>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) timeline: Option<Request>,
+}
+
+/// Versions that recorded no architecture had only this one.
+fn first_architecture() -> String {
+    "x86_64".to_owned()
 }
 
 /// The work of the supervisor with packed files.
@@ -87,6 +95,7 @@ impl Record {
             fingerprint: None,
             is_stopped: false,
             machine: machine(),
+            architecture: ARCH.to_owned(),
             environment,
             job,
             below_project,
@@ -100,6 +109,13 @@ impl Record {
     /// If the run was not deterministic, or its file is damaged.
     pub fn read(run: &RunDir) -> Result<Record, String> {
         read_json(&run.simulation())
+    }
+
+    /// Says so if the run was made on another architecture than that of this machine.
+    #[doc(hidden)]
+    pub fn other_architecture(&self) -> Option<String> {
+        let made_on = self.architecture.escape_debug();
+        (self.architecture != ARCH).then(|| format!("the run was made on {made_on}, and this machine is {ARCH}"))
     }
 
     /// Returns whether this run had variables that are not set now.
@@ -152,6 +168,9 @@ impl Record {
             return Err("one of the runs was killed before it had a fingerprint".to_owned());
         };
         let Some(period) = new.divergence(old) else { return Ok(&new.hash) };
+        if let Some(other) = earlier.other_architecture() {
+            return Err(format!("{other}. Its programs are other ones here, so only the faults are repeated"));
+        }
         // A run that was stopped can only be compared up to its last checkpoint.
         if self.is_stopped && period[1].as_nanos() > new.length_ns as u128 {
             return Ok(&new.hash);
@@ -235,7 +254,7 @@ fn machine() -> String {
     let processors = fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
     let processor = processors.lines().find_map(|line| line.strip_prefix("model name\t: "));
     // Linux names no model on aarch64.
-    let processor = processor.unwrap_or(std::env::consts::ARCH);
+    let processor = processor.unwrap_or(ARCH);
     format!("Linux {}, {processor}", kernel.trim())
 }
 

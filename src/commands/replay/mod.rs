@@ -80,7 +80,7 @@ pub fn run(options: &ReplayOptions) -> Result<Exit, Failure> {
         );
         return Ok(exit_of(Exit::Nothing));
     }
-    if has_diverged && !options.packed && Manifest::exists(&RunDir::new(&recorded.folder)) {
+    if has_diverged && !options.packed && has_usable_pack(&RunDir::new(&recorded.folder)) {
         print("with --packed, the replay uses the programs and files of the first run");
     }
     if let Some(before) = before.as_ref().ok().filter(|before| times == 0 && !before.bugs.is_empty()) {
@@ -109,6 +109,10 @@ pub fn with_placeholders_if_exact(test: Test, faults: &[PlannedFault], recorded:
     };
     let placeholder_bytes = PLACEHOLDER_BYTES.into_iter().take_while(|_| !is_interrupted()).find(is_exact);
     Test { placeholder_bytes, ..test }
+}
+
+fn has_usable_pack(run: &RunDir) -> bool {
+    Manifest::exists(run) && Record::read(run).is_ok_and(|record| record.other_architecture().is_none())
 }
 
 fn is_failure(exit: Exit) -> bool {
@@ -151,9 +155,15 @@ fn try_other_seeds(series: &mut Series, mut proposal: Proposal, before: &Expecte
 /// Returns the test and the faults to replay, and the recorded run.
 fn recorded(options: &ReplayOptions) -> Result<(Test, Vec<PlannedFault>, Recorded), String> {
     let mut recorded = Recorded::read(&options.run, options.out.as_deref())?;
-    let is_packed = Manifest::exists(&RunDir::new(&recorded.folder));
+    let run = RunDir::new(&recorded.folder);
+    let is_packed = has_usable_pack(&run);
     if options.packed {
-        let files = Manifest::read(&RunDir::new(&recorded.folder))?.contents().count();
+        let files = Manifest::read(&run)?.contents().count();
+        if let Some(other) = Record::read(&run)?.other_architecture() {
+            return Err(format!(
+                "{other}, so its packed programs cannot run here. Without --packed, `replay` repeats its faults with your programs"
+            ));
+        }
         eprintln!("system: the {files} files that are packed in the run. Their programs run with your rights");
         recorded.test.packing = Packing::Uses;
     } else {
