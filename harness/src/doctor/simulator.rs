@@ -20,8 +20,8 @@ pub(super) fn check() -> (String, Result<(), String>) {
     let tried = try_in_child().unwrap_or_else(|error| Err(format!("the trial has failed: {error}")));
     let name = match tried {
         Ok(_) if cfg!(target_arch = "aarch64") => {
-            "simulations, which are experimental on aarch64: no whole test was tried with them. They are not exact for a \
-             loop that spins with `stxr`, nor before Linux 6.12 for generated code that reads `cntvct_el0`"
+            "simulations, but they are not exact for a loop that spins with `stxr`, nor before Linux 6.12 for generated \
+             code that reads `cntvct_el0`"
         }
         Ok(true) => "simulations, which can answer `cpuid`",
         Ok(false) => "simulations, but they cannot answer `cpuid` here, so programs see the real CPU",

@@ -141,7 +141,7 @@ fn enter_namespaces(record: &Record) -> Result<(), String> {
     let created = unshare(CloneFlags::CLONE_NEWNS).map_err(io::Error::from);
     // A private copy of the mounts would keep the disks of real runs in the same search from being unmounted.
     let separated = created.and_then(|()| mounts::set_propagation(MsFlags::MS_SLAVE));
-    separated.map_err(|error| Obstacle::new("create namespaces", error).to_string())
+    separated.map_err(|error| Obstacle::new("create namespaces with `unshare`", error).to_string())
 }
 
 fn show_host(record: &Record) -> io::Result<()> {

@@ -7,6 +7,7 @@ use crate::{
     world::kernel::{ChecksumErrors, kernel},
 };
 use nix::sched::{CloneFlags, setns, unshare};
+use simulator::Refusal;
 use std::{
     fs::{self, File},
     io,
@@ -39,7 +40,7 @@ impl Namespace {
         // The files keep the new namespace alive after the end of the thread.
         on_thread(move || {
             unshare(CloneFlags::CLONE_NEWNET | CloneFlags::CLONE_NEWUTS)?;
-            set_host_name(name)?;
+            set_host_name(name).map_err(Refusal::to(Refusal::NAME_HOST))?;
             tun::start_loopback()?;
             let device = kernel().open_device(DEVICE, address)?;
             let checksum_errors = kernel().prepare_node(DEVICE, address)?;

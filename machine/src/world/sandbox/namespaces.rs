@@ -37,10 +37,10 @@ pub(super) fn enter() -> Result<(), Obstacle> {
     users::enter()?;
     unshare(CloneFlags::CLONE_NEWNET | CloneFlags::CLONE_NEWNS)
         .map_err(io::Error::from)
-        .map_err(refuse("create namespaces"))?;
+        .map_err(refuse("create namespaces with `unshare`"))?;
     kernel().enter_process_namespace()?;
     // Nodes see the disks that the harness mounts. The machine does not, as its mounts belong to another user namespace.
-    mounts::set_propagation(MsFlags::MS_SHARED).map_err(refuse("share the mounts of a namespace"))?;
+    mounts::set_propagation(MsFlags::MS_SHARED).map_err(refuse("share the mounts of a namespace with `mount`"))?;
     tun::start_loopback().map_err(refuse("start the loopback network of a namespace"))?;
     IS_ENTERED.store(true, Relaxed);
     Ok(())
@@ -51,13 +51,13 @@ fn refuse(step: &'static str) -> impl Fn(io::Error) -> Obstacle {
 }
 
 pub(in crate::world) fn enter_process_namespace() -> Result<(), Obstacle> {
-    unshare(CloneFlags::CLONE_NEWPID).map_err(io::Error::from).map_err(refuse("create namespaces"))?;
+    unshare(CloneFlags::CLONE_NEWPID).map_err(io::Error::from).map_err(refuse("create namespaces with `unshare`"))?;
     // The first process in the new PID namespace adopts and reaps what the nodes leave behind. When it ends, the kernel
     // kills all others. The harness is the second process, because the kernel keeps many signals from the first one.
     continue_in_child().map_err(refuse("start a process in a namespace"))?;
     let restricted = MsFlags::MS_NOSUID | MsFlags::MS_NODEV | MsFlags::MS_NOEXEC;
     let mounted = mount(Some("proc"), "/proc", Some("proc"), restricted, None::<&str>);
-    mounted.map_err(io::Error::from).map_err(refuse("show the processes of a namespace in /proc"))?;
+    mounted.map_err(io::Error::from).map_err(refuse(simulator::Refusal::MOUNT_PROC))?;
     continue_in_child().map_err(refuse("start a process in a namespace"))
 }
 

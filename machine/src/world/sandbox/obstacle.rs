@@ -6,6 +6,7 @@ use crate::{
     machine::{advice, is_container},
 };
 use nix::libc;
+use simulator::Refusal;
 use std::{fs, io, os::unix::fs::MetadataExt};
 
 /// Settings of the kernel that prevent a sandbox, each with the value that does, and the one that allows it.
@@ -37,15 +38,16 @@ impl Obstacle {
     /// Explains an error of [`simulator::Simulation::run`].
     #[doc(hidden)]
     pub fn of_simulation(error: io::Error) -> Obstacle {
-        match error.downcast::<simulator::Refusal>() {
-            Ok(refusal) => Obstacle::new(refusal.step, refusal.error),
-            Err(error) => Obstacle::new(TRACE, error),
-        }
+        Obstacle::new(TRACE, error)
     }
 
+    /// An error that names its own step keeps that one.
     #[doc(hidden)]
     pub fn new(step: &'static str, error: io::Error) -> Obstacle {
-        Obstacle { step, error }
+        match error.downcast() {
+            Ok(Refusal { step, error, .. }) => Obstacle { step, error },
+            Err(error) => Obstacle { step, error },
+        }
     }
 }
 
@@ -77,13 +79,11 @@ fn fix(step: &str, error: &io::Error) -> String {
         let rivals = "a debugger, a seccomp profile, or kernel.yama.ptrace_scope=3 can prevent ptrace";
         return format!("{}; {rivals}", Obstacle::SIMULATOR_NEEDS);
     }
-    if is_container() {
-        let options = format!(
-            "start the container with --security-opt seccomp=unconfined --security-opt apparmor=unconfined \
-             --security-opt systempaths=unconfined --device {} --device {} (in Kubernetes: privileged: true)",
-            tun::DEVICE,
-            disk::DEVICE
-        );
+    // The kernel answers so if it lacks a driver, which no option of a container changes.
+    let lacks_driver = matches!(error.raw_os_error(), Some(libc::ENODEV | libc::EOPNOTSUPP));
+    if is_container() && !lacks_driver {
+        let remedy = remedy_in_container(step, device.map(|(_, device)| device), error);
+        let options = format!("start the container with {remedy}; docs/containers.md has all options");
         return setting
             .map_or(options.clone(), |command| format!("{options}, and before, on the machine itself: {command}"));
     }
@@ -91,6 +91,19 @@ fn fix(step: &str, error: &io::Error) -> String {
     match driver.map(|(_, modules)| format!("sudo modprobe -a {modules}")).or(setting) {
         Some(command) => format!("allow it: {command}"),
         None => "the kernel needs user, network, mount, PID, UTS and IPC namespaces, and no seccomp profile may forbid this step".to_owned(),
+    }
+}
+
+fn remedy_in_container(step: &str, device: Option<&str>, error: &io::Error) -> String {
+    let is_refused = |device: &&str| fs::File::options().read(true).write(true).open(device).is_err();
+    match device.filter(is_refused) {
+        Some(device) => format!("--device {device}"),
+        // A seccomp profile answers with EPERM or ENOSYS.
+        None if error.raw_os_error() == Some(libc::EACCES) => "--security-opt apparmor=unconfined".to_owned(),
+        None if step == Refusal::MOUNT_PROC => {
+            "--security-opt 'unmask=/proc/*' in Podman, or --security-opt systempaths=unconfined in Docker".to_owned()
+        }
+        None => "a seccomp profile that allows this call, or with --security-opt seccomp=unconfined".to_owned(),
     }
 }
 
@@ -115,10 +128,19 @@ mod tests {
     }
 
     #[test]
+    fn each_obstacle_of_a_container_has_its_own_option() {
+        let remedy = |step, device, errno| remedy_in_container(step, device, &io::Error::from_raw_os_error(errno));
+        assert_eq!(remedy(SERVE_DISK, Some("/dev/missing"), libc::ENOENT), "--device /dev/missing");
+        assert!(remedy(SERVE_DISK, Some("/dev/null"), libc::EACCES).contains("apparmor"));
+        assert!(remedy(Refusal::MOUNT_PROC, None, libc::EPERM).contains("unmask"));
+        assert!(remedy(Refusal::NAME_HOST, None, libc::EPERM).contains("seccomp"));
+    }
+
+    #[test]
     fn an_obstacle_names_the_step_and_a_fix() {
         let error = io::Error::from(io::ErrorKind::NotFound);
         let text = Obstacle::new(CREATE_DEVICE, error).to_string();
         assert!(text.contains("refuses to create a network device (entity not found); "), "{text}");
-        assert!(text.contains("tun") && !text.contains('\n'), "{text}");
+        assert!((text.contains("tun") || is_container()) && !text.contains('\n'), "{text}");
     }
 }

@@ -18,7 +18,7 @@ pub(crate) fn enter() -> Result<(), Obstacle> {
     let (user, group) = (getuid(), getgid());
     let create = || Ok(unshare(CloneFlags::CLONE_NEWUSER)?);
     let created = if user.is_root() { with_all_ids(create) } else { create() };
-    created.map_err(|error| Obstacle::new("create namespaces", error))?;
+    created.map_err(|error| Obstacle::new("create namespaces with `unshare`", error))?;
     let step = if user.is_root() { KEEP_ROOT } else { "keep its user in a namespace" };
     map_own_ids(user.as_raw(), group.as_raw(), None).map_err(|error| Obstacle::new(step, error))
 }
@@ -29,7 +29,8 @@ pub fn enter_as(id: u32) -> Result<(), Obstacle> {
     if user.is_root() && id == 0 {
         return enter();
     }
-    unshare(CloneFlags::CLONE_NEWUSER).map_err(|error| Obstacle::new("create namespaces", error.into()))?;
+    unshare(CloneFlags::CLONE_NEWUSER)
+        .map_err(|error| Obstacle::new("create namespaces with `unshare`", error.into()))?;
     let step = if user.is_root() { KEEP_ROOT } else { "keep its user in a namespace" };
     map_own_ids(user.as_raw(), group.as_raw(), Some(id)).map_err(|error| Obstacle::new(step, error))
 }
