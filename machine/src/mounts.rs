@@ -9,6 +9,7 @@ use nix::{
     sys::statvfs::{FsFlags, statvfs},
     unistd::pivot_root,
 };
+use simulator::Refusal;
 use std::{
     env,
     ffi::OsString,
@@ -138,10 +139,21 @@ pub fn enter_root(folder: &Path) -> io::Result<()> {
     env::set_current_dir("/")
 }
 
+const CHANGE_ROOT: &str = "change the root folder, for packed runs and images, with `pivot_root`";
+
+/// Finds out whether [`enter_root`] is allowed, without an effect: Linux checks the rights before it looks for the paths.
+#[doc(hidden)]
+pub fn try_entering_root() -> io::Result<()> {
+    match pivot_root("", "") {
+        Err(nix::Error::ENOENT) => Ok(()),
+        tried => tried.map_err(Refusal::to(CHANGE_ROOT)),
+    }
+}
+
 /// Unlike chroot(2), this leaves programs the right to create user namespaces.
 fn pivot(root: &Path) -> io::Result<()> {
     // The old root folder stays mounted, hidden below `/proc`, because the kernel binds no source that is detached.
-    pivot_root(root, &root.join("proc"))?;
+    pivot_root(root, &root.join("proc")).map_err(Refusal::to(CHANGE_ROOT))?;
     bind(&Path::new(PROCESSES).join("proc"), Path::new(PROCESSES))
 }
 

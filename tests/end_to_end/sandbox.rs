@@ -82,7 +82,7 @@ fn the_doctor_names_the_call_that_a_seccomp_profile_refuses() {
     let folder = super::folder();
     let refusing = folder.path().join("refusing");
     let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/end_to_end/refusing.c");
-    for call in ["personality", "sethostname"] {
+    for call in ["personality", "sethostname", "pidfd_getfd", "process_vm_readv", "pivot_root"] {
         let compiled =
             Command::new("cc").args([source, &format!("-DREFUSED=SYS_{call}"), "-o"]).arg(&refusing).status();
         assert!(compiled.expect("a compiler").success());

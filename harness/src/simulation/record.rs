@@ -9,6 +9,7 @@ use crate::{
     test::{Packing, Test, User},
     timeline::Request,
 };
+use nix::sys::resource::{RLIM_INFINITY, Resource, getrlimit};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use simulator::{Fingerprint, TIME_ONLY};
@@ -213,7 +214,10 @@ impl Record {
         let is_other_file =
             self.job.system_text != earlier.job.system_text && self.pack_step != Some(PackStep::Unpacked);
         changes.extend(is_other_file.then(|| "the system file".to_owned()));
-        changes.extend((self.machine != earlier.machine).then(|| format!("the machine (before: {})", earlier.machine)));
+        changes.extend(
+            (self.machine != earlier.machine)
+                .then(|| format!("the machine (before: {}; now: {})", earlier.machine, self.machine)),
+        );
         let unset = self.environment.missing_since(&earlier.environment).map(|name| format!("${name}"));
         let only = |one: &Fingerprint, other: &Fingerprint| {
             Vec::from_iter(one.inputs.keys().filter(|it| !other.inputs.contains_key(*it)).cloned())
@@ -255,7 +259,10 @@ fn machine() -> String {
     let processor = processors.lines().find_map(|line| line.strip_prefix("model name\t: "));
     // Linux names no model on aarch64.
     let processor = processor.unwrap_or(ARCH);
-    format!("Linux {}, {processor}", kernel.trim())
+    // A simulation cannot raise this limit, and it decides where Linux puts maps.
+    let stack = getrlimit(Resource::RLIMIT_STACK).ok().filter(|(_, hard)| *hard != RLIM_INFINITY);
+    let stack = stack.map(|(_, hard)| format!(", ulimit -Hs {}", hard >> 10)).unwrap_or_default();
+    format!("Linux {}, {processor}{stack}", kernel.trim())
 }
 
 /// Returns whether two runs have the same operations with the same results in the same order. Their times may differ, and

@@ -179,6 +179,7 @@ handlers! {
     SYS_exit_group => sys_exit_group,
     SYS_wait4 => sys_wait4,
     SYS_waitid => sys_waitid,
+    SYS_personality => sys_personality,
     SYS_prctl => sys_prctl,
     SYS_ptrace => sys_ptrace,
     SYS_getrlimit => sys_getrlimit,

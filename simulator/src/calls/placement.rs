@@ -5,16 +5,21 @@
 
 use super::{argument::registers, error};
 use crate::{
+    MEMORY_BYTES_MAX,
     cpu::libc::*,
     kernel::{Kernel, Reply, Stop, layout::HUGE_BYTES},
     linux::{PAGE_BYTES_MIN, maps::Maps, page_bytes},
 };
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 
 /// The greatest length that is less than a huge page after rounding.
 pub const SMALL_BYTES_MAX: u32 = (HUGE_BYTES - PAGE_BYTES_MIN) as u32;
 /// The usual `vm.mmap_min_addr`.
 const ADDRESS_MIN: u64 = 64 << 10;
+/// Maps with MAP_32BIT end below this address.
+const LOW_CEILING: u64 = 1 << 31;
+/// A real machine with little memory would refuse a map of such a length, although the simulated one has enough.
+const UNRESERVED_BYTES: RangeInclusive<u64> = 512 << 20..=MEMORY_BYTES_MAX;
 
 /// Returns the free ranges below the ceiling. Both lists go by falling address.
 fn gaps(used: impl Iterator<Item = Range<u64>>, ceiling: u64) -> impl Iterator<Item = Range<u64>> {
@@ -34,11 +39,10 @@ fn highest_place(gap: &Range<u64>, length: u64) -> Option<u64> {
 
 impl Kernel {
     /// Returns the address for a new map, which is the hint if that is free.
-    fn free_place(&mut self, hint: u64, length: u64) -> Option<u64> {
+    fn free_place(&self, hint: u64, length: u64, ceiling: u64) -> Option<u64> {
         let length = length.checked_next_multiple_of(page_bytes())?;
         let hint = hint - hint % page_bytes();
         let maps = Maps::of(self.current);
-        let ceiling = self.process().layout.reserved.start;
         let free = || gaps(maps.regions().rev().map(|region| region.addresses), ceiling);
         if hint != 0 && free().any(|gap| gap.contains(&hint) && length <= gap.end - hint) {
             return Some(hint);
@@ -48,14 +52,27 @@ impl Kernel {
 
     /// Makes the current call of mmap(2), or passes it if all kernels choose the same address.
     pub(super) fn place_map(&mut self) -> Reply {
-        const HAS_OWN_RULE: i32 = MAP_FIXED | MAP_FIXED_NOREPLACE | MAP_HUGETLB | MAP_GROWSDOWN | MAP_32BIT;
-        let [hint, length, rights, flags, descriptor, offset] = self.call.arguments;
-        if length <= SMALL_BYTES_MAX.into() || flags as i32 & HAS_OWN_RULE != 0 {
+        let [hint, length, rights, _, descriptor, offset] = self.call.arguments;
+        let mut flags: i32 = self.call.argument(3);
+        // MAP_DROPPABLE came after Linux 5.10.
+        if flags & MAP_TYPE > MAP_SHARED_VALIDATE {
+            return error(EINVAL);
+        }
+        let is_fixed = flags & (MAP_FIXED | MAP_FIXED_NOREPLACE) != 0;
+        if length <= SMALL_BYTES_MAX.into() || flags & (MAP_HUGETLB | MAP_GROWSDOWN) != 0 {
+            return Err(Stop::Pass);
+        } else if UNRESERVED_BYTES.contains(&length) {
+            flags |= MAP_NORESERVE;
+        } else if is_fixed {
             return Err(Stop::Pass);
         }
-        let address = self.free_place(hint, length).ok_or(Stop::Pass)?;
-        // No other thread runs, so the place is still free.
-        self.execute(SYS_mmap, &[address, length, rights, flags | MAP_FIXED as u64, descriptor, offset])
+        let ceiling = match flags & MAP_32BIT {
+            0 => self.process().layout.reserved.start,
+            _ => LOW_CEILING,
+        };
+        let address = if is_fixed { hint } else { self.free_place(hint, length, ceiling).ok_or(Stop::Pass)? };
+        // No other thread runs, so the place is still free. MAP_FIXED_NOREPLACE overrides this flag.
+        self.execute(SYS_mmap, registers![address, length, rights, flags | MAP_FIXED, descriptor, offset])
     }
 
     /// Only calls for a large map come here.
@@ -69,7 +86,8 @@ impl Kernel {
                 return in_place;
             }
         }
-        let Some(address) = self.free_place(0, length) else { return error(ENOMEM) };
+        let ceiling = self.process().layout.reserved.start;
+        let Some(address) = self.free_place(0, length, ceiling) else { return error(ENOMEM) };
         self.execute(SYS_mremap, registers![old, old_length, length, flags | MREMAP_FIXED, address])
     }
 }

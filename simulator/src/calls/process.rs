@@ -116,6 +116,15 @@ impl Kernel {
         Ok(())
     }
 
+    /// No program may give the next one other addresses.
+    pub(super) fn sys_personality(&mut self, persona: i32) -> Reply {
+        const QUERY: i32 = -1;
+        match persona {
+            QUERY => Err(Stop::Pass),
+            _ => self.execute(SYS_personality, registers![persona & !ADDR_COMPAT_LAYOUT | ADDR_NO_RANDOMIZE]),
+        }
+    }
+
     pub(super) fn sys_prctl(&mut self, option: i32, value: u64) -> Reply {
         match option {
             // The real kernel would kill a process outside of its turn.

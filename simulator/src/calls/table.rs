@@ -32,7 +32,7 @@ const PASSED: Calls = calls!(
     SYS_setgroups SYS_capget SYS_capset SYS_rt_sigpending
     SYS_sched_getparam SYS_sched_getscheduler SYS_sched_get_priority_max SYS_sched_get_priority_min SYS_sched_getattr
     SYS_sched_rr_get_interval SYS_ioprio_get
-    SYS_get_robust_list SYS_timer_getoverrun SYS_process_vm_readv SYS_process_vm_writev SYS_kcmp SYS_personality
+    SYS_get_robust_list SYS_timer_getoverrun SYS_process_vm_readv SYS_process_vm_writev SYS_kcmp
     SYS_pkey_free SYS_pkey_mprotect SYS_chroot SYS_pivot_root
 );
 
@@ -69,7 +69,11 @@ pub fn unseen(has_breakpoints: bool) -> Vec<Unseen> {
     let always = |number| Unseen { number, unless: Vec::new(), up_to: None };
     let mut calls = Vec::from_iter(UNSEEN.iter().map(|(number, _)| always(*number)));
     calls.extend([
-        Unseen { number: SYS_mmap, unless: vec![(3, MAP_SHARED), (2, PROT_EXEC)], up_to: Some((1, SMALL_BYTES_MAX)) },
+        Unseen {
+            number: SYS_mmap,
+            unless: vec![(3, MAP_TYPE & !MAP_PRIVATE), (2, PROT_EXEC)],
+            up_to: Some((1, SMALL_BYTES_MAX)),
+        },
         Unseen { unless: vec![(2, PROT_WRITE)], ..always(SYS_mprotect) },
         Unseen { up_to: Some((2, SMALL_BYTES_MAX)), ..always(SYS_mremap) },
         Unseen { up_to: Some((2, ADVICE_MAX)), ..always(SYS_madvise) },

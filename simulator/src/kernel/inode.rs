@@ -100,14 +100,18 @@ pub struct Inodes {
     shared: Vec<u64>,
     anonymous: u64,
     pub proc: u64,
-    /// The numbers that programs see, in the order of their first use.
+    /// The device of `/dev`.
+    dev: u64,
+    /// The numbers that programs see. Devices get them in the order of their first use.
     numbers: FxHashMap<Inode, u64>,
-    numbered: u64,
+    last_device: u64,
+    /// Those of deleted files of the real machine. Some file systems give their real numbers to new files.
+    deleted_numbers: FxHashMap<Inode, u64>,
     /// The file systems in memory that the simulation has made. The real kernel numbers their files alike in each run.
     own: FxHashSet<u64>,
-    /// How often the number of a file of the real machine was needed. A file keeps the count of its first time, so a hard
-    /// link that only one machine has changes no other number.
-    host_lookups: u64,
+    /// How often the number of another file was needed. A file keeps the count of its first time, so a hard link that only
+    /// one machine has changes no other number.
+    lookups: u64,
     /// By their devices.
     renumberings: FxHashMap<u64, Renumbering>,
     times: FxHashMap<Inode, Times>,
@@ -146,10 +150,12 @@ impl Inodes {
             shared,
             anonymous,
             proc: fs::metadata("/proc")?.dev(),
+            dev: fs::metadata("/dev")?.dev(),
             numbers: FxHashMap::default(),
-            numbered: HOST_DEVICE,
+            last_device: HOST_DEVICE,
+            deleted_numbers: FxHashMap::default(),
             own: renumberings.keys().copied().collect(),
-            host_lookups: 1,
+            lookups: 1,
             renumberings,
             times: FxHashMap::default(),
             seen: FxHashMap::default(),
@@ -168,13 +174,19 @@ impl Inodes {
         self.own.insert(device);
     }
 
-    /// Returns whether this is a file system of the real machine.
+    /// Returns whether this is a file system of the real machine that has ordinary files.
     pub fn is_of_host(&self, device: u64) -> bool {
-        !self.own.contains(&device) && device != self.proc && !self.shared.contains(&device)
+        !self.own.contains(&device) && ![self.proc, self.dev].contains(&device) && !self.shared.contains(&device)
     }
 
     pub fn device_to_show(&mut self, device: u64) -> u64 {
-        if self.is_of_host(device) { HOST_DEVICE } else { self.number(Inode::of_device(device)) }
+        if self.is_of_host(device) {
+            return HOST_DEVICE;
+        }
+        *self.numbers.entry(Inode::of_device(device)).or_insert_with(|| {
+            self.last_device += 1;
+            self.last_device
+        })
     }
 
     /// Forgets a file system, whose number the real kernel may give to another one.
@@ -210,10 +222,8 @@ impl Inodes {
     }
 
     pub fn number(&mut self, inode: Inode) -> u64 {
-        *self.numbers.entry(inode).or_insert_with(|| {
-            self.numbered += 1;
-            self.numbered
-        })
+        self.lookups += 1;
+        *self.numbers.entry(inode).or_insert(self.lookups)
     }
 
     fn is_of_machine(&self, device: u64, mode: u32, changed: RealTime) -> bool {
@@ -252,9 +262,16 @@ impl Kernel {
             status.st_blksize = 1;
         }
         status.st_dev = self.inodes.device_to_show(device);
-        status.st_ino = self.number_to_show(inode);
+        status.st_ino = match self.inodes.deleted_numbers.get(&inode) {
+            Some(number) if status.st_nlink == 0 => *number,
+            _ => self.number_to_show(inode),
+        };
         if device == self.inodes.proc {
             status.st_nlink = 1;
+            // Since Linux 6.2, the size of `fd` is the number of descriptors.
+            if status.st_mode & S_IFMT == S_IFDIR {
+                status.st_size = 0;
+            }
         }
     }
 
@@ -270,12 +287,7 @@ impl Kernel {
     pub fn number_to_show(&mut self, inode: Inode) -> u64 {
         let Inode { device, number } = inode;
         match self.inodes.renumberings.get(&device) {
-            None if device == self.inodes.proc => 1,
-            None if self.inodes.shared.contains(&device) => self.inodes.number(inode),
-            None if self.inodes.is_of_host(device) => {
-                self.inodes.host_lookups += 1;
-                *self.inodes.numbers.entry(inode).or_insert(self.inodes.host_lookups)
-            }
+            None if !self.inodes.own.contains(&device) => self.inodes.number(inode),
             Some(all) if self.threads[&self.current].pid != self.first => {
                 all.of_copies.get(&number).copied().unwrap_or(number + all.offset)
             }
@@ -319,6 +331,7 @@ impl Kernel {
         if status.st_nlink > 1 && status.st_mode & S_IFMT != S_IFDIR {
             return;
         }
+        self.inodes.deleted_numbers.extend(self.inodes.numbers.remove_entry(&Inode::of(status)));
         self.inodes.deleted.push(Inode::of(status));
         if !self.inodes.deleted.len().is_multiple_of(DELETED_STEP) {
             return;
@@ -327,8 +340,9 @@ impl Kernel {
         let folders = self.processes.keys().filter_map(|pid| fs::read_dir(format!("/proc/{pid}/fd")).ok());
         let open = folders.flatten().filter_map(|entry| fs::metadata(entry.ok()?.path()).ok());
         let open = FxHashSet::from_iter(open.map(|status| Inode::from(&status)));
-        let Inodes { deleted, times, seen, attributes, .. } = &mut self.inodes;
+        let Inodes { deleted, deleted_numbers, times, seen, attributes, .. } = &mut self.inodes;
         for inode in deleted.extract_if(.., |inode| !open.contains(inode)) {
+            deleted_numbers.remove(&inode);
             times.remove(&inode);
             seen.remove(&inode);
             attributes.remove(&inode);

@@ -2,7 +2,7 @@
 
 use crate::{
     FILE_BYTES_MAX, PRIVATE_FOLDERS, Refusal, Simulation,
-    linux::{descriptor, process},
+    linux::{Memory, Pointer, descriptor, process},
 };
 use nix::{
     errno::Errno,
@@ -49,7 +49,22 @@ pub(super) fn enter(simulation: &Simulation) -> io::Result<Option<UnixDatagram>>
     let most = getrlimit(Resource::RLIMIT_NOFILE)?.1;
     setrlimit(Resource::RLIMIT_NOFILE, most, most)?;
     mount_folders(simulation)?;
+    try_access()?;
     Ok(claim)
+}
+
+/// Tries the calls that reach into a traced process on this one, so that a refusal is named before a program depends on it.
+fn try_access() -> io::Result<()> {
+    let pid = Pid::this().as_raw();
+    let handle = descriptor::of_process(pid).map_err(Refusal::to("open a process with `pidfd_open`"))?;
+    descriptor::borrow(&handle, handle.as_raw_fd()).map_err(Refusal::to("copy a descriptor with `pidfd_getfd`"))?;
+    let mut byte = 0_u8;
+    let pointer = Pointer::<u8>::new((&raw mut byte).expose_provenance() as u64);
+    // `Memory` reports each error as EFAULT.
+    let read = Memory(pid).read(pointer).map_err(|_| Errno::last());
+    let value = read.map_err(Refusal::to("read memory with `process_vm_readv`"))?;
+    let written = Memory(pid).write(pointer, &value).map_err(|_| Errno::last());
+    written.map_err(Refusal::to("write memory with `process_vm_writev`"))
 }
 
 /// Binds this process and its children to one processor, because a call is then much faster. Simulations that run at the

@@ -18,7 +18,7 @@
 
 // Older headers lack these names.
 enum { POPULATE_WRITE = 23, GUARD_INSTALL = 102, NOEXEC_SEAL = 8, GET_MDWE = 66, DUPFD_QUERY = 1027, RANGE_CLOEXEC = 4 };
-enum { MIB = 1 << 20, SIGNAL_STACK_SIZE = 51 };
+enum { DROPPABLE = 8, MIB = 1 << 20, SIGNAL_STACK_SIZE = 51 };
 
 // Some file systems align a program of this size to a huge page.
 const char padding[5 * MIB] = {1};
@@ -26,7 +26,7 @@ const char padding[5 * MIB] = {1};
 static void show(const char *name, long value) { printf("%s = %lx %d\n", name, value, value == -1 ? errno : 0); }
 
 static char *map(long bytes, int kind) {
-    return mmap(NULL, bytes, PROT_READ | PROT_WRITE, kind | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    return mmap(NULL, bytes, PROT_READ | PROT_WRITE, kind | MAP_ANONYMOUS, -1, 0);
 }
 
 static void *show_thread(void *unused) {
@@ -68,6 +68,7 @@ static void show_calls(void) {
     struct timespec resolution;
     clock_getres(CLOCK_MONOTONIC_COARSE, &resolution);
     SHOW(resolution.tv_nsec);
+    SHOW(map(1, DROPPABLE));
     SHOW(getauxval(SIGNAL_STACK_SIZE));
     SHOW(getauxval(AT_HWCAP2));
     SHOW(madvise(map(1, MAP_PRIVATE), 1, POPULATE_WRITE));

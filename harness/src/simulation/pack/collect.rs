@@ -81,9 +81,9 @@ impl Collector<'_> {
         let end = resolve(root, path, &mut passed);
         let of_machine = passed.iter().rposition(|(path, status)| self.is_input(path, status));
         self.found.extend(passed.into_iter().take(of_machine.map_or(0, |last| last + 1)));
-        let Some((end, status)) = end.and_then(|end| self.found.get(&end).cloned().map(|status| (end, status))) else {
-            return;
-        };
+        // No way passes the root folder itself.
+        let end = end.filter(|end| self.found.contains_key(end) || end == Path::new("/"));
+        let Some((status, end)) = end.and_then(|end| Some((fs::symlink_metadata(&end).ok()?, end))) else { return };
         if status.is_dir() && is_opened && self.is_input(&end, &status) {
             let entries = fs::read_dir(&end).into_iter().flatten().flatten();
             let entries = entries.filter_map(|entry| Some((entry.path(), fs::symlink_metadata(entry.path()).ok()?)));

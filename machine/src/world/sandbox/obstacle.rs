@@ -101,7 +101,9 @@ fn remedy_in_container(step: &str, device: Option<&str>, error: &io::Error) -> S
         // A seccomp profile answers with EPERM or ENOSYS.
         None if error.raw_os_error() == Some(libc::EACCES) => "--security-opt apparmor=unconfined".to_owned(),
         None if step == Refusal::MOUNT_PROC => {
-            "--security-opt 'unmask=/proc/*' in Podman, or --security-opt systempaths=unconfined in Docker".to_owned()
+            let unmasking =
+                "--security-opt 'unmask=/proc/*' (Podman) or --security-opt systempaths=unconfined (Docker)";
+            format!("{unmasking}, and a seccomp profile that allows this call")
         }
         None => "a seccomp profile that allows this call, or with --security-opt seccomp=unconfined".to_owned(),
     }

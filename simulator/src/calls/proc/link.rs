@@ -1,4 +1,4 @@
-//! The links in `/proc/PID/fd`. Tools find the process of a socket by the number in such a link.
+//! The links in `/proc/PID/fd` and `/proc/PID/ns`. Tools find the process of a socket by the number in such a link.
 
 use crate::{
     calls::argument::registers,
@@ -15,7 +15,7 @@ impl Kernel {
         self.sys_readlinkat(Descriptor(AT_FDCWD), path, buffer, size)
     }
 
-    /// Gives a socket or a pipe the number that stat(2) shows. The real one differs between runs.
+    /// Gives a socket, a pipe or a namespace the number that stat(2) shows. The real one differs between runs.
     pub fn sys_readlinkat(
         &mut self,
         directory: Descriptor,
@@ -23,13 +23,16 @@ impl Kernel {
         buffer: Pointer<u8>,
         size: i32,
     ) -> Reply {
-        if size <= 0 || !self.memory.read_string(path)?.last().is_some_and(u8::is_ascii_digit) {
+        let name = self.memory.read_string(path)?;
+        let is_of_namespace = name.rsplit(|byte| *byte == b'/').nth(1) == Some(b"ns");
+        if size <= 0 || !is_of_namespace && !name.last().is_some_and(u8::is_ascii_digit) {
             return Err(Stop::Pass);
         }
         let scratch = Pointer::<u8>::new(SCRATCH);
         let length = self.execute(SYS_readlinkat, registers![directory, path, scratch, TARGET_BYTES_MAX])?;
         let real = self.memory.read_array(scratch, length as usize)?;
-        let Some(kind) = ["socket:[", "pipe:["].into_iter().find(|kind| real.starts_with(kind.as_bytes())) else {
+        let real = String::from_utf8_lossy(&real);
+        let Some((kind, number)) = real.strip_suffix(']').and_then(|rest| rest.split_once(":[")) else {
             return Err(Stop::Pass);
         };
         let place = scratch.cast::<stat>();
@@ -37,9 +40,12 @@ impl Kernel {
             return Err(Stop::Pass);
         }
         let status = self.memory.read(place)?;
-        let mut target = format!("{kind}{}]", self.inodes.number(Inode::of(&status)));
+        if number.parse() != Ok(status.st_ino) {
+            return Err(Stop::Pass);
+        }
+        let mut target = format!("{kind}:[{}]", self.inodes.number(Inode::of(&status))).into_bytes();
         target.truncate(size as usize);
-        self.memory.write_array(buffer, target.as_bytes())?;
+        self.memory.write_array(buffer, &target)?;
         Ok(target.len() as i64)
     }
 }

@@ -1,7 +1,7 @@
 //! The lists of mounts. They have the root, `/proc`, `/dev`, and the file systems in memory that belong to the simulation.
 //! The other mounts of the real machine are left out.
 
-use crate::{FILE_BYTES_MAX, kernel::Kernel, linux::Tid};
+use crate::{FILE_BYTES_MAX, PRIVATE_FOLDERS, kernel::Kernel, linux::Tid};
 use nix::libc::{major, makedev, minor};
 use std::{collections::BTreeMap, fs, os::unix::fs::MetadataExt};
 
@@ -17,10 +17,15 @@ fn mounts(tid: Tid) -> Option<BTreeMap<String, Mount>> {
     let mut mounts = BTreeMap::new();
     let own_size = format!("size={}k,nr_inodes={}", FILE_BYTES_MAX >> 10, 1 << 20);
     for line in fs::read_to_string(format!("/proc/{tid}/mountinfo")).ok()?.lines() {
-        let [_, _, device, _, path, .., kind, _, options] = Vec::from_iter(line.split(' '))[..] else { continue };
+        let [_, _, device, root, path, .., kind, _, options] = Vec::from_iter(line.split(' '))[..] else { continue };
         if kind == "tmpfs" && options.contains(&own_size) {
             let (major, minor) = device.split_once(':')?;
             let device = makedev(major.parse().ok()?, minor.parse().ok()?);
+            // A private folder appears again inside a mounted folder of the machine, but not in a packed copy of that.
+            let is_same = |folder: &&str| mounts.get(*folder).is_some_and(|it: &Mount| it.device == device);
+            if root == "/" && PRIVATE_FOLDERS.iter().chain(&["/sys"]).any(is_same) {
+                continue;
+            }
             let kind = if path == "/sys" { "sysfs" } else { "tmpfs" };
             mounts.insert(path.to_owned(), Mount { source: kind, kind, device });
         }
