@@ -165,6 +165,15 @@ mod tests {
     }
 
     #[test]
+    fn the_last_exception_of_a_long_chain_is_shown() {
+        let stack = format!("Traceback (most recent call last):\n{}", "  File \"a.py\", line 1, in f\n".repeat(60));
+        let link = "The above exception was the direct cause of the following exception:";
+        let said =
+            telling(&format!("{stack}OSError: refused\n\n{link}\n\n{stack}ValueError: lost"), Path::new("stderr"));
+        assert!(said.contains("OSError: refused") && said.ends_with("ValueError: lost"), "{said}");
+    }
+
+    #[test]
     fn of_other_programs_the_last_lines_are_shown() {
         let text = lines(0..50) + "   3: a list\n   at the end";
         let said = telling(&text, Path::new("stderr"));

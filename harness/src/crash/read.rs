@@ -8,6 +8,9 @@ use super::{
 
 /// The greatest number of other lines before the first frame. A message may have several lines.
 const GAP_MAX: usize = 12;
+/// The words that Python prints between two exceptions of a chain.
+const HANDLED: &str = "During handling of the above exception";
+const CAUSED: &str = "was the direct cause of";
 
 /// A report with all of its frames.
 pub(super) struct Whole {
@@ -163,16 +166,17 @@ fn python(lines: &[String], at: usize) -> Whole {
     let message = if last > said { format!("{message} {}", text(last).trim()) } else { message.to_owned() };
     let mut whole = Whole::new(Kind::Exception, &message, [at, said, last]);
     whole.frames = (at..said).rev().filter_map(|at| Some((frame::python(&lines[at])?, [at; 2]))).collect();
-    let follows = |words: &str| line(lines, said + 2).contains(words) && line(lines, said + 4).contains("Traceback (");
-    if follows("During handling of the above exception") {
-        let mut last = python(lines, said + 4);
-        last.head.extend([at, at + 1].into_iter().chain(said..said + 4));
-        return last;
+    let is_linked = [HANDLED, CAUSED].iter().any(|words| line(lines, said + 2).contains(words));
+    if !is_linked || !line(lines, said + 4).contains("Traceback (") {
+        return whole;
     }
-    if follows("was the direct cause of") {
-        whole.end = python(lines, said + 4).end;
+    let mut next = python(lines, said + 4);
+    // The last words of a program keep each message of the chain, however long its stacks are.
+    next.head.extend([at, at + 1].into_iter().chain(said..next.end.min(said + 6)));
+    if lines[said..next.end].iter().any(|line| line.contains(HANDLED)) {
+        return next;
     }
-    whole
+    Whole { head: next.head, end: next.end, ..whole }
 }
 
 /// Reads the first exception of a group, as Python's `TaskGroup` raises it. All groups have the same message.

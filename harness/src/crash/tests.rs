@@ -29,6 +29,15 @@ pub(crate) const REPORTS: &[(&str, &str, &str)] = &[
         "append (a.py)",
     ),
     (
+        "Traceback (most recent call last):\n  File \"a.py\", line 1, in connect\nOSError: refused\n\n\
+         The above exception was the direct cause of the following exception:\n\n\
+         Traceback (most recent call last):\n  File \"a.py\", line 2, in ask\nConnectionError: no server\n\n\
+         During handling of the above exception, another exception occurred:\n\n\
+         Traceback (most recent call last):\n  File \"a.py\", line NUMBER, in FUNCTION\nValueError: money lost",
+        "ValueError: money lost",
+        "append (a.py)",
+    ),
+    (
         "  + Exception Group Traceback (most recent call last):\n  |   File \"a.py\", line 9, in main\n  \
          | ExceptionGroup: unhandled errors in a TaskGroup (1 sub-exception)\n  +-+---------------- 1 ----------------\n    \
          | Traceback (most recent call last):\n    |   File \"a.py\", line NUMBER, in FUNCTION\n    |     load()\n    \
