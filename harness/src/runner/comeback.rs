@@ -56,8 +56,7 @@ pub(super) async fn await_nodes(cluster: &Cluster, nodes: &[String], healing: In
             Err(WorldError::NotAnswering { error, .. } | WorldError::NotReady { error, .. }) => error.to_string(),
             Err(_) => format!("it is {}", cluster.state(node)),
         };
-        let option = if cluster.test().conventions().has_recovery_option { " (--recovery)" } else { "" };
-        Some(format!("node {node} did not come back within {} after the faults{option}: {why}", Span(limit)))
+        Some(not_back(cluster, node, &why))
     });
     join_all(missing).await.into_iter().flatten().collect()
 }
@@ -65,19 +64,44 @@ pub(super) async fn await_nodes(cluster: &Cluster, nodes: &[String], healing: In
 /// Waits until a supervised node has stopped failing. One that gets ready between its exits would otherwise pass for recovered.
 async fn await_steady(cluster: &Cluster, node: &str, limit: Duration) -> Result<(), String> {
     let deadline = cluster.now() + limit;
-    let is_failure = |end: &NodeEnd| {
-        end.node == node && end.facts.excuse() == Some(Rule::Supervised) && end.status.is_some_and(|it| !it.success())
-    };
-    while let Some(last) =
-        cluster.node_ends().into_iter().rfind(is_failure).filter(|it| it.noticed + STEADY > cluster.now())
-    {
+    while let Some(last) = supervised_failures(cluster, node).pop().filter(|it| it.noticed + STEADY > cluster.now()) {
         if last.noticed > deadline {
-            let said = last.last_output.lines().rfind(|line| !line.trim().is_empty()).unwrap_or_default();
-            return Err(format!("it keeps failing, and its last line was `{}`", plain(said)));
+            return Err(keeps_failing(&last));
         }
         cluster.sleep_until(last.noticed + STEADY).await;
     }
     Ok(())
+}
+
+/// Returns a sentence for each supervised node that has failed repeatedly during the last checks, too slowly for
+/// [`await_steady`] to see it. One late failure is allowed, because a node may notice a broken connection only when it uses it.
+pub(super) fn late_failures(cluster: &Cluster, nodes: &[String], healing: Instant) -> Vec<String> {
+    let limit = Duration::from_millis(cluster.test().recovery_ms);
+    let sentence = |node: &String| {
+        let mut late = supervised_failures(cluster, node);
+        late.retain(|end| end.noticed > healing + limit + 2 * cluster.start_time());
+        let [_, .., last] = &late[..] else { return None };
+        Some(not_back(cluster, node, &keeps_failing(last)))
+    };
+    nodes.iter().filter(|node| !cluster.has_damaged_data(node)).filter_map(sentence).collect()
+}
+
+fn supervised_failures(cluster: &Cluster, node: &str) -> Vec<NodeEnd> {
+    let is_failure = |end: &NodeEnd| {
+        end.node == node && end.facts.excuse() == Some(Rule::Supervised) && end.status.is_some_and(|it| !it.success())
+    };
+    cluster.node_ends().into_iter().filter(is_failure).collect()
+}
+
+fn keeps_failing(last: &NodeEnd) -> String {
+    let said = last.last_output.lines().rfind(|line| !line.trim().is_empty()).unwrap_or_default();
+    format!("it keeps failing, and its last line was `{}`", plain(said))
+}
+
+fn not_back(cluster: &Cluster, node: &str, why: &str) -> String {
+    let limit = Duration::from_millis(cluster.test().recovery_ms);
+    let option = if cluster.test().conventions().has_recovery_option { " (--recovery)" } else { "" };
+    format!("node {node} did not come back within {} after the faults{option}: {why}", Span(limit))
 }
 
 /// Runs the final reads at the homes of these clients, with the processes from `first` on. Further rounds follow as long

@@ -126,6 +126,9 @@ fn a_supervised_worker_may_end_all_the_time_but_not_fail_all_the_time() {
     let options = "--nemesis none --time-limit 3s --rate 5";
     with_worker("echo up; sleep 0.3").simulate(options, 0);
     assert_has(&with_worker("echo up; sleep 0.3; exit 1").simulate(options, 3), &["it keeps failing"]);
+    let slowly = |worker| application(WORKER, &[("serial_driver_a", ""), ("eventually_a", "sleep 55")], worker);
+    assert_has(&slowly("echo up; sleep 12; exit 1").simulate(options, 3), &["it keeps failing"]);
+    slowly("echo up; sleep 45; exit 1").simulate(options, 0);
 }
 
 #[test]

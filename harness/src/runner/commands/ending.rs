@@ -55,6 +55,8 @@ pub(super) struct Finished {
     pub completion: Completion,
     /// The status in words and the facts, unless the command has succeeded without a crash.
     pub failure: Option<(String, EndFacts)>,
+    /// Whether it may have left its work half done. That stays so if a test that it has reported makes it a failure.
+    pub is_unfinished: bool,
 }
 
 struct CrashedChild {
@@ -152,7 +154,7 @@ impl<'a> Started<'a> {
         let aborted = || self.crashed_child(CrashKind::Abort, output).filter(|_| status.success() || is_killed(status));
         let child = self.crashed_child(CrashKind::BadAccess, output).or_else(aborted);
         if status.success() && child.is_none() {
-            return Finished { pid, completion, failure: None };
+            return Finished { pid, completion, failure: None, is_unfinished: false };
         }
         // A command that has gone on after a crash, and has then met a disk error, has not ended because of the crash.
         let has_gone_on = child.as_ref().is_some_and(|child| child.is_before_error);
@@ -170,7 +172,8 @@ impl<'a> Started<'a> {
             }
         }
         if status.success() && facts.excuse().is_some() {
-            return Finished { pid, completion, failure: hidden_words.map(|words| (words, facts)) };
+            let failure = hidden_words.map(|words| (words, facts));
+            return Finished { pid, completion, failure, is_unfinished: false };
         }
         if facts.excuse().is_none() && cut.is_none() && self.is_mistake(status, output) {
             facts.conditions.insert(Rule::SetUp);
@@ -186,13 +189,14 @@ impl<'a> Started<'a> {
             (Some(rule), None) => format!("it ended {} ({status})", rule.condition()),
             _ => words.clone(),
         });
-        if facts.excuse().is_some() || facts.manner == Manner::Hang {
+        let is_unfinished = facts.excuse().is_some() || facts.manner == Manner::Hang;
+        if is_unfinished {
             completion.outcome = Outcome::Info;
         } else {
             completion.outcome = Outcome::Fail;
             completion.value = lines.into();
         }
-        Finished { pid, completion, failure: Some((words, facts)) }
+        Finished { pid, completion, failure: Some((words, facts)), is_unfinished }
     }
 
     /// Outside of a simulation, only the line of a shell shows such a crash.

@@ -103,10 +103,12 @@ fn accuse(operation: &Operation, faults: &[Fault], ended: Option<&End>) -> (Viol
 fn accuse_test(operation: &Operation, faults: &[Fault], test: &FailedTest) -> (Violation, Origin) {
     let (command, end) = (operation.f.to_string(), operation.last_time());
     let said = format!("{}: {}", test.name, test.error);
+    let around = Fault::around(faults, operation.call_time..=end);
+    let first = format!("It failed at some time while the command ran. {around}");
     let violation = Violation {
         property: format!("{}{command}", Commands::PROPERTY),
         summary: format!("{command} failed: {said}"),
-        explanation: [Fault::around(faults, operation.call_time..=end)].into_iter().chain(test.lines.clone()).collect(),
+        explanation: [first].into_iter().chain(test.lines.clone()).collect(),
         time: Some(end),
         witness: Witness::None,
     };

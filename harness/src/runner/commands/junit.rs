@@ -17,6 +17,8 @@ type Outcome<T> = Result<T, Box<dyn Error>>;
 pub(super) struct TestCase {
     pub name: String,
     pub is_skipped: bool,
+    /// Whether it is marked as not yet working, so that its runner ignores its failures.
+    pub is_todo: bool,
     pub failures: Vec<Failure>,
 }
 
@@ -63,8 +65,8 @@ fn parse(text: &str) -> Outcome<Vec<TestCase>> {
                     Some(TestCase { failures, .. }) => failures.push(failure),
                     None => tests.push(TestCase {
                         name: "the suite".to_owned(),
-                        is_skipped: false,
                         failures: vec![failure],
+                        ..TestCase::default()
                     }),
                 }
             }
@@ -75,7 +77,10 @@ fn parse(text: &str) -> Outcome<Vec<TestCase>> {
                     b"testcase" => {
                         tests.extend(open.replace(TestCase { name: name(&element)?, ..TestCase::default() }))
                     }
-                    b"skipped" => open.iter_mut().for_each(|test| test.is_skipped = true),
+                    b"skipped" => {
+                        let is_todo = attribute(&element, "type")? == "todo";
+                        open.iter_mut().for_each(|test| (test.is_skipped, test.is_todo) = (true, is_todo));
+                    }
                     _ => {}
                 }
             }
@@ -161,8 +166,8 @@ mod tests {
         ) {
             let file = file(&name, &message, &text);
             let failures = vec![Failure { kind: String::new(), message, text: text + "<" }];
-            let skipped = TestCase { name: "a".to_owned(), is_skipped: true, failures: Vec::new() };
-            prop_assert_eq!(parse(&file).ok(), Some(vec![skipped, TestCase { name: format!("c.{name}"), is_skipped: false, failures }]));
+            let skipped = TestCase { name: "a".to_owned(), is_skipped: true, ..TestCase::default() };
+            prop_assert_eq!(parse(&file).ok(), Some(vec![skipped, TestCase { name: format!("c.{name}"), failures, ..TestCase::default() }]));
             prop_assert!(parse(&file[..file.floor_char_boundary(cut.index(file.len()))]).is_err());
         }
 

@@ -132,7 +132,7 @@ impl<'a> CommandRunner<'a> {
 
     fn complete(&self, clients: &Clients, invocation: &Event, node: &str, finished: Finished) -> io::Result<Event> {
         let name = invocation.f.as_str();
-        let Finished { pid, completion, failure } = finished;
+        let Finished { pid, completion, failure, is_unfinished } = finished;
         clients.counts.add(completion.outcome);
         let mut state = lock(&self.state);
         state.has_driven |= completion.outcome == Outcome::Ok && CommandKind::is(name, CommandKind::DRIVERS);
@@ -140,7 +140,7 @@ impl<'a> CommandRunner<'a> {
             state.succeeded.insert(name.to_owned());
             state.succeeded_calmly.extend((*self.cluster.activity.faults.borrow() == 0).then(|| name.to_owned()));
         }
-        state.has_unfinished |= completion.outcome == Outcome::Info;
+        state.has_unfinished |= is_unfinished;
         if completion.outcome == Outcome::Ok && CommandKind::is(name, &[First]) {
             state.is_creating = false;
             self.points.note_creation(false);

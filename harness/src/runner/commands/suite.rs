@@ -70,14 +70,20 @@ impl TestCase {
     fn has_passed(&self) -> bool {
         self.failures.is_empty() && !self.is_skipped
     }
+
+    fn has_failed(&self) -> bool {
+        !self.failures.is_empty() && !self.is_todo
+    }
 }
 
 impl Started<'_> {
-    /// Revises the result of a command by its tests and its errors. One that another rule excuses stays as it is.
+    /// Revises the result of a command by its tests and its errors.
     pub(super) fn judge_tests(&self, finished: &mut Finished, status: ExitStatus, output: &str, last_words: &[String]) {
         let tests = junit::take(&self.junit);
         if finished.completion.outcome == Outcome::Info {
-            return;
+            // The command may have been killed while it wrote the file, so an unreadable one is no gap.
+            let tests = tests.ok().filter(|_| finished.was_only_killed()).unwrap_or_default();
+            return finished.fail_for(self.unexpected_failures(&tests));
         }
         let suites = &mut lock(&self.runner.state).suites;
         let tests = tests.unwrap_or_else(|error| {
@@ -88,12 +94,12 @@ impl Started<'_> {
             *suites.tests.entry(test.name.clone()).or_default() |= test.has_passed();
         }
         let has_failed = finished.completion.outcome == Outcome::Fail;
-        let failed_tests = Vec::from_iter(tests.iter().filter_map(|test| self.unexpected_failure(test)));
+        let failed_tests = self.unexpected_failures(&tests);
         if !failed_tests.is_empty() {
             return finished.fail_for(failed_tests);
         }
         if has_failed {
-            let failures = tests.iter().filter(|test| !test.failures.is_empty()).count();
+            let failures = tests.iter().filter(|test| test.has_failed()).count();
             let is_of_runner = |code| RUNNER_CODES.contains(&code) || code as usize == failures;
             let errors = match failures > 0 && status.code().is_some_and(is_of_runner) {
                 true => errors::beside_tests(output, last_words),
@@ -120,6 +126,10 @@ impl Started<'_> {
         }
     }
 
+    fn unexpected_failures(&self, tests: &[TestCase]) -> Vec<FailedTest> {
+        tests.iter().filter(|test| test.has_failed()).filter_map(|test| self.unexpected_failure(test)).collect()
+    }
+
     fn unexpected_failure(&self, test: &TestCase) -> Option<FailedTest> {
         test.failures.iter().find_map(|failure| {
             let error = errors::of_test(failure).into_iter().find(|error| !self.expects(error))?;
@@ -128,7 +138,7 @@ impl Started<'_> {
         })
     }
 
-    /// An error is expected from the start of a fault until the system has had its time to recover.
+    /// An error has no time. So it is expected if its command ran during a fault, or before the system had to recover from one.
     fn expects(&self, error: &str) -> bool {
         let cluster = self.runner.cluster;
         let recovery = Duration::from_millis(cluster.test().recovery_ms);
@@ -139,8 +149,17 @@ impl Started<'_> {
 }
 
 impl Finished {
+    /// A kill cannot have caused the failures that a command had reported before. An error of its disk or a stop signal can.
+    fn was_only_killed(&self) -> bool {
+        let is_kill = |rule: &Rule| matches!(rule, Rule::Killed | Rule::Endless);
+        self.failure.as_ref().is_some_and(|(_, facts)| facts.conditions.iter().all(is_kill))
+    }
+
     fn fail_for(&mut self, tests: Vec<FailedTest>) {
-        if self.completion.outcome == Outcome::Ok {
+        if tests.is_empty() {
+            return;
+        }
+        if self.completion.outcome != Outcome::Fail {
             let words = format!("{} failed", plural(tests.len() as u64, "test", "tests"));
             self.completion.outcome = Outcome::Fail;
             self.completion.error = Some(words.clone());

@@ -39,6 +39,9 @@ impl TestRun<'_> {
         let unfinished = self.actors.finish(ending).await?;
         failures.extend(unfinished.failures);
         progress.gaps.extend(unfinished.gaps);
+        if failures.is_empty() {
+            failures = comeback::late_failures(self.cluster, &core.names, healing);
+        }
         let is_healed = progress.faults.iter().all(|fault| fault.started.is_none() || fault.healed.is_some());
         if failures.is_empty() {
             tokio::select! {

@@ -228,6 +228,10 @@ impl Message {
             Some(time) if time - self.time > PROMPT => {
                 (Kind::Message, format!(", read {} later", duration(time - self.time)))
             }
+            // The recording ends at the violation, and the receiver may read the message afterwards.
+            None if self.is_lost(scene) && !self.is_refused && scene.until < u64::MAX => {
+                (Kind::UnreadMessage, format!(", not read by {}", at_exactly(scene.until)))
+            }
             None if self.is_lost(scene) => (Kind::UnreadMessage, ", not read".to_owned()),
             _ => (Kind::Message, String::new()),
         };
