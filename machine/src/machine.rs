@@ -32,6 +32,12 @@ pub fn raise_open_files() -> Option<(rlim_t, rlim_t)> {
     })
 }
 
+/// Lets this process wait for its children. Linux discards their exit codes if it has inherited an ignored SIGCHLD.
+#[doc(hidden)]
+pub fn keep_exit_codes() {
+    let _cannot_fail = whitewater_linux::process::restore_default_action(nix::sys::signal::Signal::SIGCHLD);
+}
+
 /// Returns whether this process runs in a container of Docker, Podman or Kubernetes.
 pub fn is_container() -> bool {
     ["/.dockerenv", "/run/.containerenv"].iter().any(|file| Path::new(file).exists())
@@ -74,6 +80,18 @@ impl fmt::Display for Mend<'_> {
         let Mend(error) = self;
         write!(f, "{error}")?;
         advice(error).map_or(Ok(()), |advice| write!(f, "; {advice}"))
+    }
+}
+
+/// Displays the error of a system call that has no file, for which another folder is no remedy.
+pub(crate) struct Refused<'a>(pub &'a io::Error);
+
+impl fmt::Display for Refused<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.0.kind() {
+            io::ErrorKind::PermissionDenied => write!(f, "{}; a seccomp profile or AppArmor may forbid a call", self.0),
+            _ => Mend(self.0).fmt(f),
+        }
     }
 }
 

@@ -141,13 +141,13 @@ pub fn enter_root(folder: &Path) -> io::Result<()> {
 
 const CHANGE_ROOT: &str = "change the root folder, for packed runs and images, with `pivot_root`";
 
-/// Finds out whether [`enter_root`] is allowed, without an effect: Linux checks the rights before it looks for the paths.
+/// Tries the calls that only the views of nodes need, without an effect: a seccomp profile refuses a call before Linux looks for
+/// its paths.
 #[doc(hidden)]
-pub fn try_entering_root() -> io::Result<()> {
-    match pivot_root("", "") {
-        Err(nix::Error::ENOENT) => Ok(()),
-        tried => tried.map_err(Refusal::to(CHANGE_ROOT)),
-    }
+pub fn try_calls() -> io::Result<()> {
+    let allowed = |tried| if tried == Err(nix::Error::ENOENT) { Ok(()) } else { tried };
+    allowed(pivot_root("", "")).map_err(Refusal::to(CHANGE_ROOT))?;
+    allowed(umount2("", MntFlags::empty())).map_err(Refusal::to("remove a mount with `umount2`"))
 }
 
 /// Unlike chroot(2), this leaves programs the right to create user namespaces.

@@ -14,7 +14,9 @@ pub struct Refusal {
 impl Refusal {
     /// Linux refuses this step where a container hides parts of `/proc`.
     pub const MOUNT_PROC: &str = "create a new /proc with `mount`";
+    pub const TRACE: &str = "trace a program with `ptrace`";
     pub const NAME_HOST: &str = "name a host with `sethostname`";
+    pub(crate) const SET_LIMITS: &str = "set limits with `prlimit64`";
 
     /// Returns a function that adds the step to an error.
     pub fn to<E: Into<io::Error>>(step: &'static str) -> impl Fn(E) -> io::Error {

@@ -5,7 +5,7 @@ use nix::unistd::getuid;
 use std::{
     env::consts::ARCH,
     fs,
-    os::unix::process::CommandExt,
+    os::unix::{net::UnixListener, process::CommandExt},
     path::{Path, PathBuf},
     process::Command,
     time::SystemTime,
@@ -261,6 +261,30 @@ fn a_packed_replay_sees_no_shared_memory_of_other_programs() {
     let _other = tempfile::NamedTempFile::new_in("/dev/shm").expect("a file");
     let replay = said(&mut whitewater_in(project.path(), "replay latest --packed"), 1);
     assert!(replay.contains(EXACT), "{replay}");
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_packed_replay_has_the_types_and_modes_of_files() {
+    let project = folder();
+    failing_script(project.path(), "cd files; stat -c '%A %Y %n' *");
+    shell(project.path(), "mkdir -p files/shared; chmod 3775 files/shared; mkfifo files/fifo");
+    let _socket = UnixListener::bind(project.path().join("files/socket")).expect("a socket");
+    let (output, _) = output_of(project.path(), "--pack");
+    assert!(["prw", "srw", "drwxrwsr-t"].iter().all(|mode| output.contains(mode)), "{output}");
+    let replay = said(&mut whitewater_in(project.path(), "replay latest --packed"), 1);
+    assert!(replay.contains(EXACT), "{replay}");
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_program_is_not_accused_for_a_memory_limit_of_the_machine() {
+    let project = folder();
+    failing_script(project.path(), "python3 -Sc 'import mmap; mmap.mmap(-1, 64 << 30, prot=0)'");
+    let mut limited = Command::new("prlimit");
+    limited.args(["--as=40000000000", env!("CARGO_BIN_EXE_whitewater")]).current_dir(project.path());
+    let said = said(limited.args(["test", "--system", "system.toml", "--deterministic"]), 255);
+    assert!(said.contains("ulimit -Hv"), "{said}");
 }
 
 #[test]

@@ -82,12 +82,14 @@ fn the_doctor_names_the_call_that_a_seccomp_profile_refuses() {
     let folder = super::folder();
     let refusing = folder.path().join("refusing");
     let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/end_to_end/refusing.c");
-    for call in ["personality", "sethostname", "pidfd_getfd", "process_vm_readv", "pivot_root"] {
+    for call in
+        "personality sethostname pidfd_getfd process_vm_readv pivot_root umount2 seccomp memfd_create".split(' ')
+    {
         let compiled =
             Command::new("cc").args([source, &format!("-DREFUSED=SYS_{call}"), "-o"]).arg(&refusing).status();
         assert!(compiled.expect("a compiler").success());
         let output = Command::new(&refusing).args([env!("CARGO_BIN_EXE_whitewater"), "doctor"]).output();
         let said = stdout(&output.expect("the program starts"));
-        assert!(said.contains(&format!("`{call}`")) && said.contains("seccomp"), "{said}");
+        assert!(said.contains(&format!("`{call}`")) && said.contains("seccomp profile"), "{said}");
     }
 }

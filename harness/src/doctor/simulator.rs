@@ -48,7 +48,7 @@ fn simulate() -> Result<bool, String> {
     let simulation = prepare().map_err(|error| error.to_string())?;
     sandbox::enter_user_namespace(0).map_err(|obstacle| obstacle.to_string())?;
     let Outcome { end, fingerprint } = simulation.run().map_err(|error| Obstacle::of_simulation(error).to_string())?;
-    mounts::try_entering_root().map_err(|error| Obstacle::of_simulation(error).to_string())?;
+    mounts::try_calls().map_err(|error| Obstacle::of_simulation(error).to_string())?;
     match end {
         End::Exited(0) => Ok(fingerprint.hides_rdrand),
         End::Failed(reason) => Err(format!("{reason}; {}", Obstacle::SIMULATOR_NEEDS)),

@@ -239,10 +239,16 @@ impl Record {
             sentences.push(format!("{title}: {}{more}", list[..list.len().min(NAMED_MAX)].join(", ")));
         }
         if sentences.is_empty() {
-            sentences.push(String::from(
+            let files = match self.pack_step {
+                Some(PackStep::Unpacked) => {
+                    "or on the owner, the hard links, the holes or the attributes of a packed file"
+                }
+                _ => "on whether a file outside of its data folder exists, or on its time",
+            };
+            sentences.push(format!(
                 "No file that the programs have opened has changed. A program may depend on the value of an environment \
-                 variable, on whether a file outside of its data folder exists, or on its time. Or it uses the instruction \
-                 `rdrand` where the simulator misses it",
+                 variable, {files}. Or it uses the instruction `rdrand` where the simulator misses it, or another fact \
+                 of the machine that docs/limits.md lists",
             ));
         }
         if self.user() == User::Root && User::usual() != User::Root {

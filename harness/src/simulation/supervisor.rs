@@ -135,7 +135,9 @@ fn debugging(sockets: &File, record: &Record, run: &RunDir) -> Debugging {
 fn enter_namespaces(record: &Record) -> Result<(), String> {
     let caller = getppid();
     sandbox::enter_user_namespace(host::id(record.user())).map_err(|obstacle| obstacle.to_string())?;
-    if set_pdeathsig(Signal::SIGKILL).is_err() || getppid() != caller {
+    set_pdeathsig(Signal::SIGKILL)
+        .map_err(|error| Obstacle::new("end a process with its parent, with `prctl`", error.into()).to_string())?;
+    if getppid() != caller {
         return Err("the caller has ended".to_owned());
     }
     let created = unshare(CloneFlags::CLONE_NEWNS).map_err(io::Error::from);

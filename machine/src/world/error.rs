@@ -1,7 +1,11 @@
 //! Errors of operations on nodes and their processes.
 
 use super::{ProcessState, sandbox::Obstacle};
-use crate::{launch::CannotStart, machine::Mend, net::NetError};
+use crate::{
+    launch::CannotStart,
+    machine::{Mend, Refused},
+    net::NetError,
+};
 use std::{io, net::SocketAddr, path::PathBuf, process::ExitStatus, time::Duration};
 
 /// The reason why an operation on a world or one of its nodes failed.
@@ -27,7 +31,7 @@ pub enum WorldError {
     #[error("the test needs a sandbox, which the program has to enter before it has a second thread")]
     OutsideSandbox,
     /// The clocks of processes cannot be changed.
-    #[error("this machine does not let a program change the clocks of others: {}", Mend(.0))]
+    #[error("this machine does not let a program change the clocks of others: {}", Refused(.0))]
     Clock(io::Error),
     /// The thread that starts the nodes could not be started.
     #[error("cannot start the thread that starts the nodes: {}", Mend(.0))]

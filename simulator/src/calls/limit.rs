@@ -128,8 +128,14 @@ impl Kernel {
     /// Converts an error of the real kernel. A program must not get one that only the limit of this machine has caused.
     pub fn real_error(&mut self, error: Errno) -> Stop {
         let is_of_machine = error == Errno::ENFILE
-            || error == Errno::EMFILE && self.is_beyond_machine(linux::limit::hard(RLIMIT_NOFILE));
+            || error == Errno::EMFILE && self.is_beyond_machine(linux::limit::hard(RLIMIT_NOFILE))
+            || error == Errno::ENOMEM && self.has_less_memory_than_shown();
         if is_of_machine { Stop::Exhausted(error) } else { Stop::Error(error) }
+    }
+
+    fn has_less_memory_than_shown(&mut self) -> bool {
+        let shown = self.process().limits.0;
+        [RLIMIT_AS, RLIMIT_DATA].iter().any(|&it| linux::limit::hard(it) < shown[it as usize].rlim_cur)
     }
 
     /// Returns whether the current process may have a descriptor with this number, but the machine does not allow it.

@@ -200,7 +200,11 @@ impl Kernel {
     }
 
     pub(super) fn fail_for_limit(&mut self, error: Errno) {
-        let advice = if error == Errno::EMFILE { "; it needs one for each of all processes (ulimit -Hn)" } else { "" };
+        let advice = match error {
+            Errno::EMFILE => "; it needs one for each of all processes (ulimit -Hn)",
+            Errno::ENOMEM => "; see also ulimit -Hv and ulimit -Hd",
+            _ => "",
+        };
         self.fail(format!("the simulator has reached a limit of this machine: {}{advice}", error.desc()));
     }
 

@@ -1,7 +1,9 @@
 //! The numbers, times and extended attributes of files as programs see them, and the files of the machine that are inputs of the run.
 
 use super::Kernel;
-use crate::{Clock, PRIVATE_FOLDERS, TIME_ONLY, clock::SECOND, fingerprint::mix, guest::FileNumbers, input::hash_of};
+use crate::{
+    Clock, PRIVATE_FOLDERS, Refusal, TIME_ONLY, clock::SECOND, fingerprint::mix, guest::FileNumbers, input::hash_of,
+};
 use bytes::Bytes;
 use nix::{
     libc::{O_TMPFILE, S_IFDIR, S_IFMT, S_IFREG, S_IROTH, nlink_t, stat},
@@ -132,7 +134,8 @@ impl Inodes {
         let anonymous = device(nix::sys::signalfd::SignalFd::new(&nix::sys::signal::SigSet::empty())?.into())?;
         let pipe = io::pipe()?.0.into();
         let socket = UnixDatagram::unbound()?.into();
-        let files = [pipe, socket, memfd_create(c"", MFdFlags::empty())?, File::open("/proc/self/ns/net")?.into()];
+        let memory = memfd_create(c"", MFdFlags::empty()).map_err(Refusal::to("create a file with `memfd_create`"))?;
+        let files = [pipe, socket, memory, File::open("/proc/self/ns/net")?.into()];
         let shared = files.into_iter().map(device).chain([Ok(anonymous)]).collect::<io::Result<_>>()?;
         let mut renumberings = FxHashMap::default();
         for folder in PRIVATE_FOLDERS.into_iter().chain(["/sys"]).filter(|folder| Path::new(folder).is_dir()) {

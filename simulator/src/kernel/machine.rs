@@ -46,8 +46,9 @@ pub(super) fn enter(simulation: &Simulation) -> io::Result<Option<UnixDatagram>>
     descriptor::start_loopback()?;
     umask(Mode::from_bits_truncate(0o022));
     // The simulator has a duplicate of the files of all processes, so it needs more than one of them.
-    let most = getrlimit(Resource::RLIMIT_NOFILE)?.1;
-    setrlimit(Resource::RLIMIT_NOFILE, most, most)?;
+    getrlimit(Resource::RLIMIT_NOFILE)
+        .and_then(|(_, most)| setrlimit(Resource::RLIMIT_NOFILE, most, most))
+        .map_err(Refusal::to(Refusal::SET_LIMITS))?;
     mount_folders(simulation)?;
     try_access()?;
     Ok(claim)
@@ -79,7 +80,7 @@ fn claim_processor() -> io::Result<Option<UnixDatagram>> {
         });
     let mut chosen = CpuSet::new();
     chosen.set(claim.as_ref().map_or(present, |(number, _)| *number))?;
-    sched_setaffinity(Pid::from_raw(0), &chosen)?;
+    sched_setaffinity(Pid::from_raw(0), &chosen).map_err(Refusal::to("choose a CPU with `sched_setaffinity`"))?;
     Ok(claim.map(|(_, socket)| socket))
 }
 

@@ -46,7 +46,7 @@ pub use scope::Scope;
 pub use thread::{Reply, Restart, Stop};
 
 use crate::{
-    DEFAULT_START_S, End, Observations, Outcome, Probed, Probes, START_NS, Simulation, UsedFiles,
+    DEFAULT_START_S, End, Observations, Outcome, Probed, Probes, Refusal, START_NS, Simulation, UsedFiles,
     calls::{self, Appended, Disks, Timers, Waiter},
     clock::{Clocks, NEVER},
     cpu,
@@ -225,11 +225,12 @@ impl Kernel {
         // Hides rdrand and rdseed from OpenSSL, also where the simulator cannot answer `cpuid`.
         command.env("OPENSSL_ia32cap", "~0x4000000000000000:~0x40000").stdin(std::process::Stdio::null());
         let tracee = linux::process::start(&mut command, &calls::unseen(self.breakpoints.probes.need_breakpoints()))?;
-        calls::Limits::default().enforce_all(tracee.tid)?;
+        calls::Limits::default().enforce_all(tracee.tid).map_err(Refusal::to(Refusal::SET_LIMITS))?;
+        let refused = Refusal::to("start a program with `setsid`, `close_range`, `prctl`, `seccomp` and `execve`");
         loop {
             match tracee.wait() {
                 Event::Executed => break,
-                Event::Ended(error) => return Err(io::Error::from_raw_os_error(error)),
+                Event::Ended(error) => return Err(refused(io::Error::from_raw_os_error(error))),
                 _ => tracee.resume(0),
             }
         }

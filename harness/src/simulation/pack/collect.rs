@@ -1,6 +1,6 @@
 //! Stores the files that a simulation has used. It runs after the simulation, in the mount namespace of that.
 
-use super::{Entry, LIST, MANIFEST, Manifest, STORE};
+use super::{Entry, LIST, MANIFEST, Manifest, STORE, Special};
 use crate::{
     launch,
     simulation::{OF_KERNEL, project},
@@ -15,7 +15,7 @@ use std::{
     ffi::OsString,
     fs::{self, File, Metadata},
     io::{self, Write},
-    os::unix::fs::MetadataExt,
+    os::unix::fs::{FileTypeExt, MetadataExt},
     path::{Component, Path, PathBuf},
 };
 
@@ -111,7 +111,7 @@ impl Collector<'_> {
     }
 
     fn entry(&self, path: &Path, status: &Metadata, store: &Path) -> io::Result<Entry> {
-        let mode = status.mode() & 0o1777;
+        let mode = status.mode() & 0o7777;
         if status.is_dir() {
             return Ok(Entry::Folder { mode });
         }
@@ -121,7 +121,9 @@ impl Collector<'_> {
         let is_read = self.interpreters.contains(path) || self.opened.contains(path) && self.used.has_read(path);
         let content = (is_read && status.is_file()).then(|| store_content(path, store)).transpose()?;
         let modified_ns = (status.mtime().max(0) as u64).saturating_mul(1_000_000_000) + status.mtime_nsec() as u64;
-        Ok(Entry::File { mode, length: status.len(), modified_ns, content })
+        let kind = status.file_type();
+        let special = kind.is_fifo().then_some(Special::Fifo).or(kind.is_socket().then_some(Special::Socket));
+        Ok(Entry::File { mode, length: status.len(), modified_ns, content, special })
     }
 }
 

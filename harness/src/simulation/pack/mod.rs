@@ -51,7 +51,18 @@ enum Entry {
         /// The name in the store; `None` if no program has opened the file.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         content: Option<String>,
+        /// Earlier versions ignore this, and make a regular file.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        special: Option<Special>,
     },
+}
+
+/// The types of files without content that a user can create.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum Special {
+    Fifo,
+    Socket,
 }
 
 impl Manifest {

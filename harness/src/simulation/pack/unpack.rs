@@ -3,9 +3,16 @@
 //! The manifest may come from anywhere. Its files are created in a file system in memory that only this process sees,
 //! and never through a symbolic link.
 
-use super::{Entry, MANIFEST, Manifest, STORE, collect::content_name};
+use super::{Entry, MANIFEST, Manifest, STORE, Special, collect::content_name};
 use crate::{mounts, simulation::OF_KERNEL, store::RunDir};
 use flate2::read::GzDecoder;
+use nix::{
+    fcntl::AT_FDCWD,
+    sys::{
+        stat::{Mode, SFlag, UtimensatFlags, mknod, utimensat},
+        time::TimeSpec,
+    },
+};
 use simulator::{FILE_BYTES_MAX, PRIVATE_FOLDERS};
 use std::{
     collections::BTreeSet,
@@ -23,6 +30,8 @@ use std::{
 const STAGE: &str = "/sys";
 /// The rights to read, write and execute, and the sticky bit.
 const MODE_BITS: u32 = 0o1777;
+/// On a folder, the setgid bit grants no rights.
+const FOLDER_MODE_BITS: u32 = 0o3777;
 
 /// This thread must have a mount namespace of its own.
 pub(in crate::simulation) fn enter(run: &RunDir) -> io::Result<()> {
@@ -68,7 +77,10 @@ fn unpack(manifest: &Manifest, stores: &[PathBuf], root: &Path) -> io::Result<()
                 create_folder(&below_root(path), *mode)
             }
             Entry::Link { target } => symlink(target, below_root(path)),
-            Entry::File { mode, length, modified_ns, content } => {
+            Entry::File { mode, modified_ns, special: Some(special), .. } => {
+                create_special(&below_root(path), *special, *mode, Duration::from_nanos(*modified_ns))
+            }
+            Entry::File { mode, length, modified_ns, content, special: None } => {
                 let bytes = content.as_ref().map(|name| read_content(name, *length, stores)).transpose();
                 bytes.and_then(|bytes| {
                     let mut file = File::create_new(below_root(path))?;
@@ -86,7 +98,17 @@ fn unpack(manifest: &Manifest, stores: &[PathBuf], root: &Path) -> io::Result<()
 
 fn create_folder(path: &Path, mode: u32) -> io::Result<()> {
     fs::create_dir(path)?;
-    fs::set_permissions(path, Permissions::from_mode(mode & MODE_BITS))
+    fs::set_permissions(path, Permissions::from_mode(mode & FOLDER_MODE_BITS))
+}
+
+fn create_special(path: &Path, special: Special, mode: u32, modified: Duration) -> io::Result<()> {
+    let kind = match special {
+        Special::Fifo => SFlag::S_IFIFO,
+        Special::Socket => SFlag::S_IFSOCK,
+    };
+    mknod(path, kind, Mode::empty(), 0)?;
+    fs::set_permissions(path, Permissions::from_mode(mode & MODE_BITS))?;
+    Ok(utimensat(AT_FDCWD, path, &TimeSpec::UTIME_OMIT, &modified.into(), UtimensatFlags::NoFollowSymlink)?)
 }
 
 fn read_content(name: &str, length: u64, stores: &[PathBuf]) -> io::Result<Vec<u8>> {
@@ -112,7 +134,7 @@ mod tests {
     use std::collections::BTreeMap;
 
     fn file(content: Option<&str>) -> Entry {
-        Entry::File { mode: 0o4755, length: 3, modified_ns: 7, content: content.map(str::to_owned) }
+        Entry::File { mode: 0o4755, length: 3, modified_ns: 7, content: content.map(str::to_owned), special: None }
     }
 
     /// Unpacks into the folder `root` of a new one, which is also the store.

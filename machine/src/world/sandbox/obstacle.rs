@@ -38,7 +38,7 @@ impl Obstacle {
     /// Explains an error of [`simulator::Simulation::run`].
     #[doc(hidden)]
     pub fn of_simulation(error: io::Error) -> Obstacle {
-        Obstacle::new(TRACE, error)
+        Obstacle::new(SIMULATE, error)
     }
 
     /// An error that names its own step keeps that one.
@@ -51,7 +51,7 @@ impl Obstacle {
     }
 }
 
-const TRACE: &str = "trace a program in namespaces of its own with ptrace";
+const SIMULATE: &str = "prepare a simulation";
 pub(super) const KEEP_ROOT: &str = "keep the user root in a namespace";
 /// The steps that need drivers of the kernel.
 pub(super) const CREATE_DEVICE: &str = "create a network device";
@@ -75,9 +75,15 @@ fn fix(step: &str, error: &io::Error) -> String {
     if step == KEEP_ROOT && setting.is_none() {
         return "root needs the capability CAP_SETFCAP for that; grant it, or run as another user".to_owned();
     }
-    if step == TRACE && setting.is_none() && !is_container() {
-        let rivals = "a debugger, a seccomp profile, or kernel.yama.ptrace_scope=3 can prevent ptrace";
-        return format!("{}; {rivals}", Obstacle::SIMULATOR_NEEDS);
+    if error.raw_os_error() == Some(libc::ENOSPC) && step != SIMULATE {
+        let raising = setting.unwrap_or("raise the settings user.max_*_namespaces with sysctl".to_owned());
+        return format!("the machine allows no further namespace; allow it: {raising}");
+    }
+    if step == Refusal::TRACE && !is_container() {
+        return "a debugger, a seccomp profile, or kernel.yama.ptrace_scope=3 can prevent ptrace".to_owned();
+    }
+    if error.raw_os_error() == Some(libc::ENOSYS) && !is_container() {
+        return format!("{}, and no seccomp profile may forbid this step", Obstacle::SIMULATOR_NEEDS);
     }
     // The kernel answers so if it lacks a driver, which no option of a container changes.
     let lacks_driver = matches!(error.raw_os_error(), Some(libc::ENODEV | libc::EOPNOTSUPP));
@@ -136,6 +142,12 @@ mod tests {
         assert!(remedy(SERVE_DISK, Some("/dev/null"), libc::EACCES).contains("apparmor"));
         assert!(remedy(Refusal::MOUNT_PROC, None, libc::EPERM).contains("unmask"));
         assert!(remedy(Refusal::NAME_HOST, None, libc::EPERM).contains("seccomp"));
+    }
+
+    #[test]
+    fn a_limit_of_namespaces_is_no_matter_of_seccomp() {
+        let fix = fix("create namespaces", &io::Error::from_raw_os_error(libc::ENOSPC));
+        assert!(fix.contains("user.max_") && !fix.contains("seccomp"), "{fix}");
     }
 
     #[test]
