@@ -10,7 +10,7 @@ const REPAIRED: &str = "commands/helper_counter.py";
 
 /// For each command of the page: its exit codes, and texts that both its output and the page's copy of it contain.
 const EXPECTED: [(&[i32], &[&str]); 7] = [
-    (&[0], &["ok       commands:"]),
+    (&[0], &["ok       deterministic:"]),
     (&[1], &["failed command (", "✗ INVALID"]),
     (&[0], &["eventually_check.py at ", "lost the", "the file operations of n1"]),
     (&[1], &["exact: the same fingerprint"]),
@@ -33,7 +33,7 @@ fn repair(file: &Path, function: &str) {
 }
 
 #[test]
-#[ignore = "needs a sandbox, FUSE and Python"]
+#[ignore = "needs a sandbox and Python"]
 fn the_counter_fails_is_repaired_and_passes() {
     let folder = crate::folder();
     let mut here = folder.path().to_owned();
