@@ -187,12 +187,14 @@ impl Explanation {
         self.timeline = Paths::read(run, Some(violation));
         self.needed =
             read_json::<NeededFaults>(&run.dir.needed_faults()).ok().filter(|it| Some(&it.subject) == accusation);
+        let failed = accusation.and_then(|it| it.origin.process);
+        let direct = Vec::from_iter(self.timeline.iter().zip(failed).flat_map(|(paths, it)| paths.faults_at(it)));
         let mut explained = with_records(run, &moments(violation), |records| {
             let mut explained = ExplainedViolation::at_node(records, checker, violation, node, outage);
             explained.said = accusation.map(|it| violation::said(&it.origin, violation)).unwrap_or_default();
             explained.node.iter_mut().for_each(|node| node.role = run.role_of(&node.name).map(str::to_owned));
             let losses = Vec::from_iter(self.timeline.iter().flat_map(Paths::losses));
-            self.needed.iter().for_each(|needed| explained.keep_faults(records, violation, needed, &losses));
+            self.needed.iter().for_each(|needed| explained.keep_faults(records, violation, needed, &losses, &direct));
             explained.faults.iter_mut().for_each(|fault| fault.add_leader(records));
             // A request that was executed twice has nothing to do with what a restart has left in the files.
             if !self.timeline.as_ref().is_some_and(Paths::has_repeat) {
@@ -211,7 +213,9 @@ impl Explanation {
             let has_clue = |id| timeline.exchanges.iter().any(|it| it.fault == id && it.has_clue);
             let is_enough = |id| self.needed.as_ref().is_some_and(|needed| needed.enough.contains(&id));
             if timeline.paths.is_empty() && self.crash.as_ref().and_then(Crash::proved_fault).is_none() {
-                explained.faults.sort_by_key(|fault| (!has_clue(fault.id), !is_enough(fault.id)));
+                explained
+                    .faults
+                    .sort_by_key(|fault| (!has_clue(fault.id), !direct.contains(&fault.id), !is_enough(fault.id)));
             }
             timeline.keep_exchanges(explained.faults.iter().map(|fault| fault.id));
         }

@@ -13,13 +13,15 @@ use harness::{
 impl ExplainedViolation {
     /// Lists the faults that were enough in a replay, and drops what blames the others. In that replay, a later fault may have done
     /// the harm of one that was left out. So one stays if a later one is like it or hits its node meanwhile, or if it was in
-    /// force at one of the `losses`.
+    /// force at one of the `losses`. The `direct` faults have hit the process that failed. They stay if none of them was
+    /// enough, because the replay has then had the failure of another process.
     pub(super) fn keep_faults(
         &mut self,
         records: &Records,
         violation: &Violation,
         needed: &NeededFaults,
         losses: &[u64],
+        direct: &[u64],
     ) {
         let until = self.time.unwrap_or(u64::MAX);
         let since = match &violation.witness {
@@ -37,6 +39,9 @@ impl ExplainedViolation {
         let is_harmful = |fault: &&Fault| !fault.links_cut.is_empty() || !fault.nodes_down.is_empty();
         let at_losses = losses.iter().flat_map(|time| records.in_force((*time, *time))).filter(is_harmful);
         let mut kept = needed.enough.clone();
+        if !direct.iter().any(|id| kept.contains(id)) {
+            kept.extend(direct);
+        }
         kept.extend(records.in_force((since, until)).filter(is_replaced).chain(at_losses).map(|fault| fault.id));
         let (enough, needless): (Vec<_>, Vec<_>) =
             records.in_force((0, until)).partition(|fault| kept.contains(&fault.id));

@@ -68,6 +68,21 @@ fn a_lost_answer_leaves_its_request_executed_and_a_lost_request_does_not() {
 
 #[test]
 #[ignore = "needs a sandbox and Python"]
+fn the_fault_at_the_failed_process_is_shown_although_an_earlier_one_was_enough_in_a_replay() {
+    let later = at_message(LOST, "n1 answers `ADD`").replace("start = '1s'", "start = '2s'");
+    let system = with_driver(RETRY).faults(&[&at_message(LOST, "clients sends `ADD`"), &later]);
+    system.simulate(OPTIONS, 1);
+    system.run("explain", 0);
+    let path = latest(&system.folder().join("runs")).join("faults.json");
+    let mut needed: serde_json::Value = serde_json::from_slice(&fs::read(&path).expect("a file")).expect("JSON");
+    needed["enough"] = serde_json::json!([0]);
+    needed["is_cut_short"] = false.into();
+    fs::write(path, needed.to_string()).expect("written");
+    assert_has(&system.run("explain", 0), &["the messages around message lost, as n1 answers `ADD`"]);
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
 fn a_search_finds_the_repeated_request_and_counts_its_messages() {
     let said = with_driver(RETRY)
         .run("search --system system.toml --deterministic --jobs 1 --trials 4 --seed 1 --fail-fast", 1);

@@ -211,6 +211,7 @@ impl Exchange<'_> {
         FaultMessages {
             fault: self.fault.id,
             has_clue,
+            process: self.opener,
             path: Path { title, facts: Vec::new(), steps, notes, is_repeated: false },
         }
     }

@@ -51,6 +51,9 @@ pub(crate) struct FaultMessages {
     pub fault: u64,
     /// Whether one of them has the number or the ID that the failure names.
     pub has_clue: bool,
+    /// The process whose connection had the message for which the fault has waited.
+    #[serde(default)]
+    pub process: Option<u32>,
     pub path: Path,
 }
 
@@ -112,6 +115,11 @@ impl Paths {
     pub(super) fn keep_exchanges(&mut self, faults: impl Iterator<Item = u64>) {
         let found = faults.filter_map(|id| self.exchanges.iter().find(|it| it.fault == id));
         self.exchanges = found.take(EXCHANGES_MAX).cloned().collect();
+    }
+
+    /// Returns the faults at the messages of a process.
+    pub(super) fn faults_at(&self, process: u32) -> impl Iterator<Item = u64> {
+        self.exchanges.iter().filter(move |it| it.process == Some(process)).map(|it| it.fault)
     }
 
     pub(super) fn has_repeat(&self) -> bool {
