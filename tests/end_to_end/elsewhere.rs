@@ -288,6 +288,18 @@ fn a_program_is_not_accused_for_a_memory_limit_of_the_machine() {
 }
 
 #[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_locked_map_does_not_depend_on_the_limit_of_the_machine() {
+    let project = folder();
+    let map = format!("mmap.mmap(-1, 8192, mmap.MAP_PRIVATE | {})", nix::libc::MAP_LOCKED);
+    failing_script(project.path(), &format!("python3 -Sc 'import mmap; print(len({map}), \"bytes\")'"));
+    let mut limited = Command::new("prlimit");
+    limited.args(["--memlock=0", env!("CARGO_BIN_EXE_whitewater")]).current_dir(project.path());
+    let said = said(limited.args(["test", "--system", "system.toml", "--deterministic"]), 1);
+    assert!(said.contains("8192 bytes"), "{said}");
+}
+
+#[test]
 #[ignore = "needs a sandbox"]
 fn a_system_file_in_a_repository_has_its_real_parent_and_one_outside_is_refused_a_rename_there() {
     let top = folder();

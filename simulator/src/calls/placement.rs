@@ -50,29 +50,34 @@ impl Kernel {
         free().find_map(|gap| highest_place(&gap, length))
     }
 
-    /// Makes the current call of mmap(2), or passes it if all kernels choose the same address.
+    /// Makes the current call of mmap(2), or passes it if all kernels give the same result.
     pub(super) fn place_map(&mut self) -> Reply {
         let [hint, length, rights, _, descriptor, offset] = self.call.arguments;
-        let mut flags: i32 = self.call.argument(3);
+        let asked: i32 = self.call.argument(3);
         // MAP_DROPPABLE came after Linux 5.10.
-        if flags & MAP_TYPE > MAP_SHARED_VALIDATE {
+        if asked & MAP_TYPE > MAP_SHARED_VALIDATE {
             return error(EINVAL);
         }
-        let is_fixed = flags & (MAP_FIXED | MAP_FIXED_NOREPLACE) != 0;
-        if length <= SMALL_BYTES_MAX.into() || flags & (MAP_HUGETLB | MAP_GROWSDOWN) != 0 {
-            return Err(Stop::Pass);
-        } else if UNRESERVED_BYTES.contains(&length) {
+        // Like mlock(2), this flag would depend on the real limit for locked memory.
+        let (mut address, mut flags) = (hint, asked & !MAP_LOCKED);
+        let is_large = length > SMALL_BYTES_MAX.into() && flags & (MAP_HUGETLB | MAP_GROWSDOWN) == 0;
+        if is_large && UNRESERVED_BYTES.contains(&length) {
             flags |= MAP_NORESERVE;
-        } else if is_fixed {
+        }
+        if is_large && flags & (MAP_FIXED | MAP_FIXED_NOREPLACE) == 0 {
+            let ceiling = match flags & MAP_32BIT {
+                0 => self.process().layout.reserved.start,
+                _ => LOW_CEILING,
+            };
+            // No other thread runs, so the place stays free.
+            if let Some(place) = self.free_place(hint, length, ceiling) {
+                (address, flags) = (place, flags | MAP_FIXED);
+            }
+        }
+        if flags == asked {
             return Err(Stop::Pass);
         }
-        let ceiling = match flags & MAP_32BIT {
-            0 => self.process().layout.reserved.start,
-            _ => LOW_CEILING,
-        };
-        let address = if is_fixed { hint } else { self.free_place(hint, length, ceiling).ok_or(Stop::Pass)? };
-        // No other thread runs, so the place is still free. MAP_FIXED_NOREPLACE overrides this flag.
-        self.execute(SYS_mmap, registers![address, length, rights, flags | MAP_FIXED, descriptor, offset])
+        self.execute(SYS_mmap, registers![address, length, rights, flags, descriptor, offset])
     }
 
     /// Only calls for a large map come here.

@@ -71,7 +71,7 @@ pub fn unseen(has_breakpoints: bool) -> Vec<Unseen> {
     calls.extend([
         Unseen {
             number: SYS_mmap,
-            unless: vec![(3, MAP_TYPE & !MAP_PRIVATE), (2, PROT_EXEC)],
+            unless: vec![(3, MAP_TYPE & !MAP_PRIVATE | MAP_LOCKED), (2, PROT_EXEC)],
             up_to: Some((1, SMALL_BYTES_MAX)),
         },
         Unseen { unless: vec![(2, PROT_WRITE)], ..always(SYS_mprotect) },
