@@ -4,6 +4,7 @@
 use crate::{Failure, exit::Exit};
 use std::{
     fs,
+    os::unix::net::UnixStream,
     process::exit,
     sync::{
         Arc, OnceLock,
@@ -29,6 +30,8 @@ pub fn listen() -> Result<watch::Receiver<bool>, Failure> {
     if let Some((_, interrupted)) = LISTENING.get() {
         return Ok(interrupted.clone());
     }
+    // tokio would panic if the machine refuses this call.
+    UnixStream::pair().map_err(|error| Failure::trouble(format!("the system call `socketpair` failed: {error}")))?;
     let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build().map_err(Failure::machine)?;
     let (flag, interrupted) = watch::channel(false);
     let flag = Arc::new(flag);
