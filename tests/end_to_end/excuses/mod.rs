@@ -35,6 +35,14 @@ fn assert_ends(system: &SmallSystem, code: i32, part: &str) {
 
 #[test]
 #[ignore = "needs a sandbox"]
+fn a_failed_test_of_an_excused_command_is_named() {
+    let report = "<testsuite><testcase name='sum'><failure message='got 3'/></testcase></testsuite>";
+    let system = driver(&format!("exit || {{ echo \"{report}\" >$WHITEWATER_JUNIT; exit 1; }}"));
+    assert_ends(&system, 0, "a failed test of serial_driver_add does not count, because the command was excused: sum");
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
 fn a_program_may_exit_or_abort_after_a_disk_error_and_the_results_name_the_rule() {
     for (reaction, manner) in [("exit", "exit"), ("abort", "abort"), ("probe", "exit")] {
         for (system, checker) in [(driver(reaction), "commands"), (server(reaction), "processes")] {

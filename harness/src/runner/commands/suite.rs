@@ -36,12 +36,15 @@ pub(super) struct Suites {
     /// The same for each command that counts as a success.
     commands: BTreeMap<String, bool>,
     unreadable: BTreeSet<String>,
+    /// The results of excused commands that may hide a violation, as the topic and the detail of a remark.
+    unjudged: BTreeMap<String, String>,
 }
 
 impl Suites {
     pub fn gaps(&self) -> Vec<Gap> {
         let undecided = || GapKind::Undecided { checker: Commands::NAME.to_owned() };
         let mut gaps = Vec::from_iter(self.unreadable.iter().map(|it| Gap::new(undecided(), Weight::Unknown, it)));
+        gaps.extend(self.unjudged.iter().map(|(topic, detail)| Gap::skipped(topic, detail)));
         let is_decisive = !self.commands.iter().any(|(name, has_passed)| *has_passed && runs_under_faults(name));
         for name in never_passed(&self.commands) {
             let sentence = format!("{name} had only expected errors or skipped tests");
@@ -79,12 +82,10 @@ impl TestCase {
 impl Started<'_> {
     /// Revises the result of a command by its tests and its errors.
     pub(super) fn judge_tests(&self, finished: &mut Finished, status: ExitStatus, output: &str, last_words: &[String]) {
-        let tests = junit::take(&self.junit);
         if finished.completion.outcome == Outcome::Info {
-            // The command may have been killed while it wrote the file, so an unreadable one is no gap.
-            let tests = tests.ok().filter(|_| finished.was_only_killed()).unwrap_or_default();
-            return finished.fail_for(self.unexpected_failures(&tests));
+            return self.judge_unfinished_tests(finished);
         }
+        let tests = junit::take(&self.junit);
         let suites = &mut lock(&self.runner.state).suites;
         let tests = tests.unwrap_or_else(|error| {
             suites.unreadable.insert(format!("the JUnit file of {} cannot be read: {error}", self.name));
@@ -111,6 +112,17 @@ impl Started<'_> {
             let has_passed = if tests.is_empty() { !has_failed } else { tests.iter().any(TestCase::has_passed) };
             *suites.commands.entry(self.name.clone()).or_default() |= has_passed;
         }
+    }
+
+    fn judge_unfinished_tests(&self, finished: &mut Finished) {
+        let (what, detail) = match junit::take(&self.junit).map(|tests| self.unexpected_failures(&tests)) {
+            Ok(failed) if failed.is_empty() || finished.was_only_killed() => return finished.fail_for(failed),
+            Ok(failed) => ("a failed test", format!(", because the command was excused: {}", failed[0].name)),
+            // The command may have ended while it wrote the file, so the verdict stays decided.
+            Err(error) => ("a JUnit file", format!(", because the command has not finished it: {error}")),
+        };
+        let topic = format!("{what} of {} does not count", self.name);
+        lock(&self.runner.state).suites.unjudged.entry(topic).or_insert(detail);
     }
 
     fn judge_errors(&self, finished: &mut Finished, errors: Vec<String>, last_words: &[String]) {
