@@ -14,6 +14,8 @@ use tokio::{task::JoinSet, time::sleep};
 
 /// The time that a client waits after an error, so that errors do not increase the load on a cluster in trouble.
 const AFTER_ERROR: Duration = Duration::from_millis(10);
+/// A measurement without a success is extended by at most this time. On a busy disk, one sync can outlast a short round.
+const EXTENSION_MAX: Duration = Duration::from_secs(30);
 /// Latencies are recorded with three significant digits, up to one minute.
 const LATENCY_NS_MAX: u64 = 60_000_000_000;
 const LATENCY_DIGITS: u8 = 3;
@@ -86,6 +88,9 @@ impl Load {
         let (start, server_before, client_before) = (Instant::now(), cluster.cpu_time()?, own()?);
         tally.counts.set(true);
         sleep(self.duration).await;
+        while tally.latencies.borrow().is_empty() && start.elapsed() < self.duration + EXTENSION_MAX {
+            sleep(AFTER_ERROR).await;
+        }
         tally.counts.set(false);
         let (time, server, client) =
             (start.elapsed(), cluster.cpu_time()?.saturating_sub(server_before), own()?.saturating_sub(client_before));
