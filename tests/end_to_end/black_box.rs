@@ -47,7 +47,9 @@ fn a_fast_clock_shows_a_forgotten_promise() {
         { nemesis = "partition", nodes = ["n1"], when = "fault 1 is healed", start = "300ms", duration = "2500ms" },
         { nemesis = "kill", nodes = ["n2"], when = "fault 2 has begun", start = 0, duration = "50ms" },
         { nemesis = "clock", kind = "drift", nodes = ["n3"], rate = 10.0, when = "fault 2 has begun", start = 0, duration = "2s" },"#;
-    shows_only_the_bug("forget-promise", faults, "--rate 500 --reads lease --election-timeout 2s..3s --concurrency 30");
+    // The writers wait at the old leader until their timeout. They have to reach the new one before the lease ends.
+    let options = "--rate 500 --reads lease --election-timeout 2s..3s --concurrency 30 --operation-timeout 500ms";
+    shows_only_the_bug("forget-promise", faults, options);
 }
 
 /// Only a follower can give this wrong answer, and `counter` alone would ask none.
