@@ -30,7 +30,8 @@ fn only_expected_errors_pass() {
         ("report $(failed two 'got 3'); sleep 999", 1, "two: got 3"),
         ("report $(failed one Refused); sleep 999", 3, "serial_driver_a hangs"),
         (r#"report $(failed todo 'got 3' | sed 's|<fail|<skipped type="todo"/>&|')"#, 0, "never passed: todo"),
-        ("report '<testcase'; sleep 999", 3, "a JUnit file of serial_driver_a does not count"),
+        ("report '<testcase'; sleep 999", 3, "serial_driver_a has left a JUnit file unfinished"),
+        ("report $(failed two 'got 3') '<testcase'; sleep 999", 1, "two: got 3"),
         ("report '<testcase'", 2, "the JUnit file of serial_driver_a cannot be read"),
     ] {
         assert_has(&suite(when_down).simulate(OPTIONS, code), &[text]);

@@ -36,9 +36,14 @@ fn assert_ends(system: &SmallSystem, code: i32, part: &str) {
 #[test]
 #[ignore = "needs a sandbox"]
 fn a_failed_test_of_an_excused_command_is_named() {
-    let report = "<testsuite><testcase name='sum'><failure message='got 3'/></testcase></testsuite>";
+    let tests = ["a", "b", "c", "d"].map(|name| format!("<testcase name='{name}'><failure/></testcase>"));
+    let report = format!("<testsuite>{}</testsuite>", tests.concat());
     let system = driver(&format!("exit || {{ echo \"{report}\" >$WHITEWATER_JUNIT; exit 1; }}"));
-    assert_ends(&system, 0, "a failed test of serial_driver_add does not count, because the command was excused: sum");
+    assert_ends(
+        &system,
+        0,
+        "tests of serial_driver_add do not count, because the command was excused: a, b, c and 1 more",
+    );
 }
 
 #[test]

@@ -6,7 +6,11 @@ use quick_xml::{
     escape::unescape,
     events::{BytesStart, Event},
 };
-use std::{error::Error, fs, path::Path};
+use std::{
+    error::Error,
+    fs,
+    path::{Path, PathBuf},
+};
 
 /// For all files of one start of a command.
 const BYTES_MAX: u64 = 32 << 20;
@@ -30,32 +34,59 @@ pub(super) struct Failure {
     pub text: String,
 }
 
-/// Reads a file, or the XML files in a folder, and removes them. There are no tests if the path does not exist.
-pub(super) fn take(path: &Path) -> Outcome<Vec<TestCase>> {
-    let Ok(status) = fs::metadata(path) else { return Ok(Vec::new()) };
-    let mut files = vec![path.to_owned()];
-    if status.is_dir() {
-        files = fs::read_dir(path)?.map(|entry| Ok(entry?.path())).collect::<Outcome<_>>()?;
-        files.retain(|file| file.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("xml")));
-        files.sort();
-    }
-    let (mut tests, mut bytes) = (Vec::new(), 0);
-    for file in files {
-        let status = fs::metadata(&file)?;
-        bytes += status.len();
-        if !status.is_file() || bytes > BYTES_MAX {
-            return Err(format!("it is no regular file of at most {} MiB", BYTES_MAX >> 20).into());
-        }
-        tests.extend(parse(&read_text(&file)?)?);
-    }
-    let _only_takes_space = if status.is_dir() { fs::remove_dir_all(path) } else { fs::remove_file(path) };
-    Ok(tests)
+/// What one start of a command has reported.
+#[derive(Default)]
+pub(super) struct Results {
+    /// Of a file with an error, these are the complete tests before it.
+    pub tests: Vec<TestCase>,
+    /// Why the first unreadable file is so.
+    pub error: Option<String>,
 }
 
-fn parse(text: &str) -> Outcome<Vec<TestCase>> {
+/// Reads a file, or the XML files in a folder. There are no tests if the path does not exist.
+pub(super) fn read(path: &Path) -> Results {
+    let mut results = Results::default();
+    let files = files_at(path).unwrap_or_else(|error| {
+        results.error = Some(error.to_string());
+        Vec::new()
+    });
+    let mut bytes_left = BYTES_MAX;
+    for file in files {
+        if let Err(error) = text_of(&file, &mut bytes_left).and_then(|text| parse(&text, &mut results.tests)) {
+            results.error.get_or_insert(error.to_string());
+        }
+    }
+    results
+}
+
+pub(super) fn remove(path: &Path) {
+    let _only_takes_space = if path.is_dir() { fs::remove_dir_all(path) } else { fs::remove_file(path) };
+}
+
+fn files_at(path: &Path) -> Outcome<Vec<PathBuf>> {
+    if !path.is_dir() {
+        return Ok(Vec::from_iter(path.exists().then(|| path.to_owned())));
+    }
+    let mut files: Vec<_> = fs::read_dir(path)?.map(|entry| Ok(entry?.path())).collect::<Outcome<_>>()?;
+    files.retain(|file| file.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("xml")));
+    files.sort();
+    Ok(files)
+}
+
+fn text_of(file: &Path, bytes_left: &mut u64) -> Outcome<String> {
+    let status = fs::metadata(file)?;
+    if !status.is_file() || status.len() > *bytes_left {
+        return Err(format!("it is no regular file of at most {} MiB", BYTES_MAX >> 20).into());
+    }
+    *bytes_left -= status.len();
+    Ok(read_text(file)?)
+}
+
+/// Adds each test to the list as soon as it is complete.
+fn parse(text: &str, tests: &mut Vec<TestCase>) -> Outcome<()> {
     let mut reader = Reader::from_str(text);
     reader.config_mut().expand_empty_elements = true;
-    let (mut tests, mut open) = (Vec::new(), None);
+    let mut open = None;
     let (mut depth, mut has_suite) = (0_usize, false);
     loop {
         match reader.read_event()? {
@@ -90,7 +121,7 @@ fn parse(text: &str) -> Outcome<Vec<TestCase>> {
             }
             Event::Eof if depth > 0 => return Err("it ends within an element".into()),
             Event::Eof if !has_suite => return Err("it has no element `testsuite`".into()),
-            Event::Eof => return Ok(tests),
+            Event::Eof => return Ok(()),
             _ => {}
         }
     }
@@ -144,6 +175,11 @@ mod tests {
         )
     }
 
+    fn parse(text: &str) -> Outcome<Vec<TestCase>> {
+        let mut tests = Vec::new();
+        super::parse(text, &mut tests).map(|()| tests)
+    }
+
     #[test]
     fn a_folder_with_a_file_in_utf_16_is_read_and_removed() {
         let folder = tempfile::tempdir().expect("a folder");
@@ -151,8 +187,22 @@ mod tests {
         let bytes = Vec::from_iter(text.encode_utf16().flat_map(u16::to_le_bytes));
         fs::write(folder.path().join("a.XML"), bytes).expect("written");
         fs::write(folder.path().join("a.txt"), "no XML").expect("written");
-        assert_eq!(take(folder.path()).expect("tests")[1].name, "c.é");
+        let Results { tests, error } = read(folder.path());
+        assert_eq!((tests[1].name.as_str(), error), ("c.é", None));
+        remove(folder.path());
         assert!(!folder.path().exists());
+    }
+
+    #[test]
+    fn an_unfinished_file_loses_only_its_unfinished_test() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let cut = "<testsuite><testcase name='whole'><failure/></testcase><testcase name='cut'><failure/>";
+        for (name, text) in [("1.xml", ""), ("2.xml", cut), ("3.xml", &file("last", "m", "t"))] {
+            fs::write(folder.path().join(name), text).expect("written");
+        }
+        let Results { tests, error } = read(folder.path());
+        assert_eq!(Vec::from_iter(tests.iter().map(|test| &test.name)), ["whole", "a", "c.last"]);
+        assert_eq!(error.as_deref(), Some("it has no element `testsuite`"));
     }
 
     proptest! {

@@ -3,7 +3,7 @@
 use super::{
     ending::Finished,
     errors,
-    junit::{self, TestCase},
+    junit::{self, Results, TestCase},
     process::Started,
 };
 use crate::{
@@ -36,15 +36,29 @@ pub(super) struct Suites {
     /// The same for each command that counts as a success.
     commands: BTreeMap<String, bool>,
     unreadable: BTreeSet<String>,
-    /// The results of excused commands that may hide a violation, as the topic and the detail of a remark.
-    unjudged: BTreeMap<String, String>,
+    /// The commands that were excused, each with the tests that had failed in them.
+    excused: BTreeMap<String, BTreeSet<String>>,
+    /// The commands that were excused, and have left an unreadable file.
+    unfinished: BTreeSet<String>,
 }
 
 impl Suites {
     pub fn gaps(&self) -> Vec<Gap> {
         let undecided = || GapKind::Undecided { checker: Commands::NAME.to_owned() };
         let mut gaps = Vec::from_iter(self.unreadable.iter().map(|it| Gap::new(undecided(), Weight::Unknown, it)));
-        gaps.extend(self.unjudged.iter().map(|(topic, detail)| Gap::skipped(topic, detail)));
+        for (name, tests) in &self.excused {
+            let topic = format!("failed tests of {name} do not count, because the command was excused");
+            gaps.push(Gap::skipped(
+                topic,
+                &format!(": {}", some_of(&Vec::from_iter(tests.iter().map(String::as_str)))),
+            ));
+        }
+        for name in &self.unfinished {
+            gaps.push(Gap::skipped(
+                format!("{name} has left a JUnit file unfinished, which may lack failed tests"),
+                "",
+            ));
+        }
         let is_decisive = !self.commands.iter().any(|(name, has_passed)| *has_passed && runs_under_faults(name));
         for name in never_passed(&self.commands) {
             let sentence = format!("{name} had only expected errors or skipped tests");
@@ -52,12 +66,18 @@ impl Suites {
         }
         let tests = never_passed(&self.tests);
         if !tests.is_empty() {
-            let (all, names) = (plural(self.tests.len() as u64, "test", "tests"), &tests[..tests.len().min(NAMES_MAX)]);
-            let more = if tests.len() > names.len() { " and others" } else { "" };
-            let sentence = format!("{} of {all} never passed: {}{more}", tests.len(), names.join(", "));
+            let all = plural(self.tests.len() as u64, "test", "tests");
+            let sentence = format!("{} of {all} never passed: {}", tests.len(), some_of(&tests));
             gaps.push(Gap::remark(GapKind::Operations, sentence, false));
         }
         gaps
+    }
+}
+
+fn some_of(names: &[&str]) -> String {
+    match names.split_at_checked(NAMES_MAX) {
+        Some((first, rest @ [_, ..])) => format!("{} and {} more", first.join(", "), rest.len()),
+        _ => names.join(", "),
     }
 }
 
@@ -82,15 +102,17 @@ impl TestCase {
 impl Started<'_> {
     /// Revises the result of a command by its tests and its errors.
     pub(super) fn judge_tests(&self, finished: &mut Finished, status: ExitStatus, output: &str, last_words: &[String]) {
+        let results = junit::read(&self.junit);
         if finished.completion.outcome == Outcome::Info {
-            return self.judge_unfinished_tests(finished);
+            return self.judge_unfinished_tests(finished, &results);
         }
-        let tests = junit::take(&self.junit);
+        let Results { tests, error } = results;
         let suites = &mut lock(&self.runner.state).suites;
-        let tests = tests.unwrap_or_else(|error| {
+        if let Some(error) = error {
             suites.unreadable.insert(format!("the JUnit file of {} cannot be read: {error}", self.name));
-            Vec::new()
-        });
+        } else {
+            junit::remove(&self.junit);
+        }
         for test in &tests {
             *suites.tests.entry(test.name.clone()).or_default() |= test.has_passed();
         }
@@ -114,15 +136,24 @@ impl Started<'_> {
         }
     }
 
-    fn judge_unfinished_tests(&self, finished: &mut Finished) {
-        let (what, detail) = match junit::take(&self.junit).map(|tests| self.unexpected_failures(&tests)) {
-            Ok(failed) if failed.is_empty() || finished.was_only_killed() => return finished.fail_for(failed),
-            Ok(failed) => ("a failed test", format!(", because the command was excused: {}", failed[0].name)),
+    /// The files stay in the run's folder if they have more than the verdict shows.
+    fn judge_unfinished_tests(&self, finished: &mut Finished, results: &Results) {
+        let failed = self.unexpected_failures(&results.tests);
+        let suites = &mut lock(&self.runner.state).suites;
+        if !failed.is_empty() && !finished.was_only_killed() {
+            return suites
+                .excused
+                .entry(self.name.clone())
+                .or_default()
+                .extend(failed.into_iter().map(|test| test.name));
+        }
+        finished.fail_for(failed);
+        if results.error.is_some() {
             // The command may have ended while it wrote the file, so the verdict stays decided.
-            Err(error) => ("a JUnit file", format!(", because the command has not finished it: {error}")),
-        };
-        let topic = format!("{what} of {} does not count", self.name);
-        lock(&self.runner.state).suites.unjudged.entry(topic).or_insert(detail);
+            suites.unfinished.insert(self.name.clone());
+        } else {
+            junit::remove(&self.junit);
+        }
     }
 
     fn judge_errors(&self, finished: &mut Finished, errors: Vec<String>, last_words: &[String]) {
