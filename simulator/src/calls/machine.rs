@@ -32,6 +32,19 @@ fn to_timeval(ns: i64) -> timeval {
     timeval { tv_sec: ns.div_euclid(SECOND), tv_usec: ns.rem_euclid(SECOND) / MICROSECOND }
 }
 
+/// Returns the groups in the real `status` of a process, without its own one, and without those of the real user, which that
+/// user cannot give up.
+pub(super) fn shown_groups(status: &str) -> Vec<gid_t> {
+    let numbers = |name: &str| {
+        let line = status.lines().find_map(|line| line.strip_prefix(name)).unwrap_or_default();
+        Vec::from_iter(line.split_whitespace().filter_map(|word| word.parse::<gid_t>().ok()))
+    };
+    let own = numbers("Gid:");
+    let mut groups = numbers("Groups:");
+    groups.retain(|group| *group != UNMAPPED_GROUP && !own.contains(group));
+    groups
+}
+
 impl Kernel {
     pub fn random_bytes(&mut self, count: usize) -> Vec<u8> {
         let mut bytes = vec![0; count];
@@ -49,16 +62,8 @@ impl Kernel {
         self.fill_randomly(&Buffers::single(start, length))
     }
 
-    /// Leaves out the process's own group, and those of the real user, which that user cannot give up.
     pub(super) fn sys_getgroups(&mut self, capacity: i32, list: Pointer<gid_t>) -> Reply {
-        let status = fs::read_to_string(format!("/proc/{}/status", self.current))?;
-        let numbers = |name: &str| {
-            let line = status.lines().find_map(|line| line.strip_prefix(name)).unwrap_or_default();
-            Vec::from_iter(line.split_whitespace().filter_map(|word| word.parse::<gid_t>().ok()))
-        };
-        let own = numbers("Gid:");
-        let mut groups = numbers("Groups:");
-        groups.retain(|group| *group != UNMAPPED_GROUP && !own.contains(group));
+        let groups = shown_groups(&fs::read_to_string(format!("/proc/{}/status", self.current))?);
         if capacity != 0 {
             if capacity < groups.len() as i32 {
                 return error(EINVAL);
@@ -162,5 +167,15 @@ impl Kernel {
             clock.tick = JIFFY / MICROSECOND;
         })?;
         Ok(TIME_OK.into())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_groups_of_the_real_user_are_not_shown() {
+        assert_eq!(shown_groups("Gid:\t7\t7\t7\t7\nGroups:\t65534 7 20 65534 \n"), [20]);
     }
 }

@@ -162,7 +162,7 @@ pub fn start(command: &mut Command, unseen: &[Unseen]) -> io::Result<Tracee> {
         drop(tracing);
         let _closed = is_traced.read(&mut [0]);
         (1..=64).for_each(|signal| _ = syscall(SYS_rt_sigaction, signal, &[0_u64; 4], 0_u64, 8_u64));
-        // Only root can give up its other groups. `sys_getgroups` hides those of an ordinary user.
+        // Only root can give up its other groups. `shown_groups` hides those of an ordinary user.
         syscall(SYS_setgroups, 0_u64, 0_u64);
         let is_ready = setsid() >= 0
             && syscall(SYS_close_range, 3, u32::MAX, 0) == 0

@@ -4,7 +4,7 @@ use super::SIMULATOR;
 use crate::{
     calls::{
         Limits,
-        machine::{JIFFY, RESIDENT_KIB},
+        machine::{JIFFY, RESIDENT_KIB, shown_groups},
     },
     kernel::{Kernel, Kind, machine::PROCESSORS, real_status},
     linux::{Tid, page_bytes},
@@ -12,10 +12,8 @@ use crate::{
 use std::{fs, path::Path};
 
 /// The lines of `status` that are the same in each run.
-const OF_STATUS: [&str; 14] = [
-    "Name", "Umask", "Tgid", "Pid", "PPid", "Uid", "Gid", "Groups", "Threads", "SigPnd", "ShdPnd", "SigBlk", "SigIgn",
-    "SigCgt",
-];
+const OF_STATUS: [&str; 13] =
+    ["Name", "Umask", "Tgid", "Pid", "PPid", "Uid", "Gid", "Threads", "SigPnd", "ShdPnd", "SigBlk", "SigIgn", "SigCgt"];
 const IO_COUNTERS: [&str; 7] =
     ["rchar", "wchar", "syscr", "syscw", "read_bytes", "write_bytes", "cancelled_write_bytes"];
 
@@ -94,6 +92,8 @@ fn status(tid: Tid, state: &str) -> Option<String> {
     let real = fs::read_to_string(format!("/proc/{tid}/status")).ok()?;
     let is_kept = |line: &&str| line.split_once(':').is_some_and(|(name, _)| OF_STATUS.contains(&name));
     let mut text = String::from_iter(real.split_inclusive('\n').filter(is_kept));
+    let groups = Vec::from_iter(shown_groups(&real).iter().map(ToString::to_string));
+    text += &format!("Groups:\t{} \n", groups.join(" "));
     text += &format!("State:\t{state}\nTracerPid:\t0\n");
     text.extend(["VmSize", "VmHWM", "VmRSS"].map(|name| format!("{name}:\t{RESIDENT_KIB} kB\n")));
     text += &format!("Cpus_allowed:\t{:x}\nCpus_allowed_list:\t0-{}\n", (1 << PROCESSORS) - 1, PROCESSORS - 1);
