@@ -277,6 +277,17 @@ fn a_packed_replay_has_the_types_and_modes_of_files() {
 }
 
 #[test]
+#[ignore = "needs a sandbox"]
+fn a_packed_replay_does_not_take_a_hard_link_for_a_new_input() {
+    let project = folder();
+    failing_script(project.path(), "cat one two; stat -c %h one");
+    shell(project.path(), "echo text >one; ln one two");
+    output_of(project.path(), "--pack");
+    let replay = said(&mut whitewater_in(project.path(), "replay latest --packed"), 1);
+    assert!(replay.contains("the hard links") && !replay.contains("Only this run has opened"), "{replay}");
+}
+
+#[test]
 #[ignore = "needs a sandbox and Python"]
 fn a_program_is_not_accused_for_a_memory_limit_of_the_machine() {
     let project = folder();

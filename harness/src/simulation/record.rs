@@ -219,8 +219,15 @@ impl Record {
                 .then(|| format!("the machine (before: {}; now: {})", earlier.machine, self.machine)),
         );
         let unset = self.environment.missing_since(&earlier.environment).map(|name| format!("${name}"));
+        // A run records one name of a file with hard links, and a pack makes a file of each name.
+        let is_second_name = |hash: &String| {
+            self.pack_step == Some(PackStep::Unpacked)
+                && old.inputs.iter().any(|(path, it)| it == hash && new.inputs.get(path) == Some(hash))
+        };
         let only = |one: &Fingerprint, other: &Fingerprint| {
-            Vec::from_iter(one.inputs.keys().filter(|it| !other.inputs.contains_key(*it)).cloned())
+            let is_only =
+                |(path, hash): &(&String, &String)| !other.inputs.contains_key(*path) && !is_second_name(hash);
+            Vec::from_iter(one.inputs.iter().filter(is_only).map(|(path, _)| path.clone()))
         };
         let lists = [
             ("Changed since then", changes),
