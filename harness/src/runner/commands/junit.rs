@@ -34,12 +34,11 @@ pub(super) struct Failure {
     pub text: String,
 }
 
-/// What one start of a command has reported.
 #[derive(Default)]
 pub(super) struct Results {
-    /// Of a file with an error, these are the complete tests before it.
+    /// An unreadable file contributes the tests that are complete before its error.
     pub tests: Vec<TestCase>,
-    /// Why the first unreadable file is so.
+    /// The error of the first unreadable file.
     pub error: Option<String>,
 }
 
