@@ -1,253 +1,150 @@
-"""Compares the documented API of two versions, each a folder with rustdoc's JSON. `.ci/api` runs it.
+"""Compares rustdoc's JSON of the workspace with the listings of the releases. `.ci/api` runs it.
 
 cargo-semver-checks 0.51 does not do this job. It allows new public fields in a struct that has a hidden one, as `Test`
 does. It also compares no types, and follows no re-export into another crate.
 
 This comparison does not see behaviour, the values of constants, the rules of macros, Cargo's features, the versions
-of dependencies, or whether a returned future is `Send`. It knows a type of the workspace only by its name, so that the
-type can move. It refuses each change of a signature, even one that only makes it more general.
+of dependencies, or whether a returned future or a type with its own `#[doc(hidden)]` is `Send`. It refuses each change
+of a signature, even one that only makes it more general, and a blanket implementation in place of that for a type.
 """
 
+import argparse
 import gc
-import json
+import re
 import sys
 from collections.abc import Iterator
-from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
 
-# A part of the API, such as `struct harness::test::Test`, and the facts about it that must not change.
-Promise = tuple[str, Any]
+from api_listing import Promise, by_path, read, render
+from api_rustdoc import Workspace
 
-REQUIRED = "the list of required items"
-# Programs for a stable Rust cannot name these.
-UNSTABLE_TRAITS = {"Freeze", "StructuralPartialEq", "TrivialClone", "UnsafeUnpin"}
+TYPE_PATH = re.compile(r"(\w+(?:::\w+)+)")
+# The beginning of a line, which says what it is about, such as `fn new`.
+SUBJECT = re.compile(r"(?:async |unsafe )*(impl.*|const fn.*|\w+(?: [\w.]+)?)")
 
-
-@dataclass
-class Item:
-    crate: dict[str, Any]
-    data: dict[str, Any]
-
-    @property
-    def name(self) -> str:
-        return str(self.data["name"])
-
-    @property
-    def kind(self) -> str:
-        return str(next(iter(self.data["inner"])))
-
-    @property
-    def inner(self) -> Any:
-        return self.data["inner"][self.kind]
-
-    @property
-    def is_visible(self) -> bool:
-        # Variants, their fields and the items of traits have the visibility `default`.
-        return self.data["visibility"] in ("public", "default")
-
-    @property
-    def is_documented(self) -> bool:
-        return self.is_visible and {"other": "#[doc(hidden)]"} not in self.data["attrs"]
-
-    @property
-    def is_exhaustive(self) -> bool:
-        return "non_exhaustive" not in self.data["attrs"]
-
-    def path_of(self, other: int) -> tuple[str, ...]:
-        """Returns the path at which the item with this id is defined."""
-        return tuple(self.crate["paths"][str(other)]["path"])
-
-    def children(self, ids: list[int]) -> list["Item"]:
-        return [Item(self.crate, self.crate["index"][str(child)]) for child in ids]
+LATEST = "# The documented API of this release. See README.md.\n"
+EARLIER = "# What this release documented, and no later one. See README.md.\n"
+UNRELEASED = "# Additions since the latest release. `.ci/api --update` writes this file.\n"
 
 
-class Workspace:
-    def __init__(self, folder: Path) -> None:
-        self.roots: dict[str, Item] = {}
-        self.definitions: dict[tuple[str, ...], Item] = {}
-        for file in sorted(folder.glob("*.json")):
-            crate = json.loads(file.read_bytes())
-            self.roots[file.stem] = Item(crate, crate["index"][str(crate["root"])])
-            for key, place in crate["paths"].items():
-                if place["crate_id"] == 0 and key in crate["index"]:
-                    self.definitions[place["kind"], *place["path"]] = Item(crate, crate["index"][key])
-        if not self.roots:
-            sys.exit(f"{folder} has no JSON of rustdoc")
-        self.documented = {path for root in self.roots.values() for path in self.definitions_in(root)}
-
-    def promises(self) -> Iterator[Promise]:
-        for name, root in self.roots.items():
-            yield from self.of_item(name, root)
-
-    def resolve(self, export: Item) -> Item:
-        """Returns the item that a `pub use` names, or the `pub use` itself if the item belongs to a dependency."""
-        key = str(export.inner["id"])
-        if key in export.crate["index"]:
-            return Item(export.crate, export.crate["index"][key])
-        place = export.crate["paths"][key]
-        if place["path"][0] not in self.roots:
-            return export
-        return self.definitions[place["kind"], *place["path"]]
-
-    def members(self, module: Item) -> dict[tuple[str, str], Item]:
-        """Returns the documented items of a module, by their name and kind."""
-        named = {}
-        from_globs = {}
-        for item in module.children(module.inner["items"]):
-            target = self.resolve(item) if item.kind == "use" and item.is_documented else item
-            if item.kind != "use":
-                named[item.name, item.kind] = item
-            elif item.inner["is_glob"] and target.kind == "module":
-                from_globs.update(self.members(target))
-            else:
-                named[item.inner["name"], target.kind] = target
-        return {key: item for key, item in (from_globs | named).items() if item.is_documented}
-
-    def definitions_in(self, module: Item) -> Iterator[tuple[str, ...]]:
-        for item in self.members(module).values():
-            if item.kind == "module":
-                yield from self.definitions_in(item)
-            elif item.kind != "use":
-                yield item.path_of(item.data["id"])
-
-    def is_internal(self, item: Item, value: Any) -> bool:
-        """Returns whether a part of an item's JSON names a type or a trait that other programs may not use."""
-        if isinstance(value, list):
-            return any(self.is_internal(item, element) for element in value)
-        if not isinstance(value, dict):
-            return False
-        if "id" in value:
-            path = item.path_of(value["id"])
-            if path[-1] in UNSTABLE_TRAITS or (path[0] in self.roots and path not in self.documented):
-                return True
-        return self.is_internal(item, list(value.values()))
-
-    def normal(self, item: Item, value: Any) -> Any:
-        """Returns a part of an item's JSON without the ids and spellings that differ between equal versions."""
-        if isinstance(value, list):
-            return [self.normal(item, element) for element in value]
-        if not isinstance(value, dict):
-            return value
-        if "resolved_path" in value:
-            return self.normal(item, value["resolved_path"])
-        if "id" in value:
-            path = item.path_of(value["id"])
-            name = path[-1] if path[0] in self.roots else "::".join(path)
-            arguments = self.normal(item, value.get("args"))
-            return {name: arguments} if arguments else name
-        return {key: self.normal(item, part) for key, part in value.items() if part}
-
-    def of_item(self, path: str, item: Item) -> Iterator[Promise]:
-        title = f"{item.kind} {path}"
-        inner = item.inner
-        match item.kind:
-            case "module":
-                yield title, None
-                for (name, _), member in self.members(item).items():
-                    yield from self.of_item(f"{path}::{name}", member)
-            case "struct":
-                yield title, self.normal(item, inner["generics"])
-                yield from self.of_fields(path, item)
-                yield from self.of_impls(path, item)
-            case "enum":
-                yield title, self.normal(item, inner["generics"])
-                variants = item.children(inner["variants"])
-                if item.is_exhaustive:
-                    yield f"the complete list of variants of {path}", {variant.name for variant in variants}
-                yield from self.of_children(path, variants)
-                yield from self.of_impls(path, item)
-            case "variant":
-                yield title, None
-                yield from self.of_fields(path, item)
-            case "trait":
-                yield title, self.normal(item, [inner["generics"], inner["bounds"], inner["is_unsafe"]])
-                yield from self.of_trait(path, item)
-            case "function":
-                yield from self.of_function(path, item)
-            case "constant" | "static" | "assoc_const":
-                yield title, self.normal(item, inner["type"])
-            case "struct_field" | "type_alias" | "assoc_type" | "use":
-                yield title, self.normal(item, inner)
-            case "macro":
-                yield title, None
-            case _:
-                sys.exit(f"{title} cannot be compared; add its kind to {__file__}")
-
-    def of_children(self, path: str, children: list[Item]) -> Iterator[Promise]:
-        for child in children:
-            if child.is_documented:
-                yield from self.of_item(f"{path}::{child.name}", child)
-
-    def of_fields(self, path: str, item: Item) -> Iterator[Promise]:
-        match item.inner["kind"]:
-            case {"tuple": ids} | {"plain": {"fields": ids}} | {"struct": {"fields": ids}}:
-                fields = item.children(ids)
-            case _:
-                fields = []
-        # A literal has to name the hidden fields, too.
-        if item.is_exhaustive and all(field.is_visible for field in fields):
-            yield f"the complete list of fields of {path}", {field.name for field in fields}
-        yield from self.of_children(path, fields)
-
-    def of_function(self, path: str, item: Item) -> Iterator[Promise]:
-        signature = item.inner["sig"]
-        header = dict(item.inner["header"])
-        if header.pop("is_const"):
-            yield f"const function {path}", None
-        facts = {
-            "is_method": any(name == "self" for name, _ in signature["inputs"]),
-            "inputs": [input_type for _, input_type in signature["inputs"]],
-            "output": signature["output"],
-        }
-        yield f"function {path}", self.normal(item, facts | header | item.inner["generics"])
-
-    def of_trait(self, path: str, item: Item) -> Iterator[Promise]:
-        members = item.children(item.inner["items"])
-        default = {"function": "has_body", "assoc_const": "value", "assoc_type": "type"}
-        required = {member.name for member in members if not member.inner[default[member.kind]]}
-        yield f"{REQUIRED} of {path}", required
-        if item.inner["is_dyn_compatible"]:
-            yield f"dyn {path}", None
-        yield from self.of_children(path, members)
-
-    def of_impls(self, path: str, item: Item) -> Iterator[Promise]:
-        for impl in item.children(item.inner["impls"]):
-            inner = impl.inner
-            if not impl.is_documented or inner["blanket_impl"] or inner["is_negative"]:
-                continue
-            members = impl.children(inner["items"])
-            if not inner["trait"]:
-                yield from self.of_children(path, members)
-            elif not self.is_internal(impl, [inner["trait"], inner["for"]]):
-                title = f"impl {self.normal(impl, inner['trait'])} for {self.normal(impl, inner['for'])} at {path}"
-                types = {member.name: member.inner for member in members if member.kind == "assoc_type"}
-                yield title, self.normal(impl, inner["generics"] | types)
+def subject(line: str) -> str:
+    found = SUBJECT.match(line)
+    return found[1] if found else line
 
 
-def breaks(old: dict[str, Any], new: dict[str, Any]) -> Iterator[str]:
-    for title, facts in old.items():
-        if title not in new:
-            yield f"{title} is now missing, hidden or private"
-        elif isinstance(facts, set):
-            if added := new[title] - facts:
-                yield f"{title} has gained {', '.join(sorted(added))}"
-            # A required item may get a default.
-            if (removed := facts - new[title]) and not title.startswith(REQUIRED):
-                yield f"{title} has lost {', '.join(sorted(removed))}"
-        elif new[title] != facts:
-            yield f"{title} has changed\n  from {facts}\n  to   {new[title]}"
+class Api:
+    def __init__(self, workspace: Workspace, *, with_hidden: bool) -> None:
+        self.promises = workspace.promises(with_hidden=with_hidden)
+        self.lines = by_path(self.promises)
+        self.type_names = workspace.type_names()
+        self.crates = {"_", *workspace.crates}
+
+    def find(self, old: Promise) -> Promise | None:
+        """Returns the present promise that keeps an old one."""
+        if old in self.promises:
+            return old
+        for line in self.lines.get(old.path, []):
+            if self.keeps(old.line, line):
+                return Promise(old.path, line)
+        return None
+
+    def keeps(self, old: str, new: str) -> bool:
+        if subject(old) == subject(new) == "requires":
+            # A required item of a trait may get a default.
+            return set(re.findall(r"\w+", new)) <= set(re.findall(r"\w+", old))
+        old_parts, new_parts = TYPE_PATH.split(old), TYPE_PATH.split(new)
+        return old_parts[::2] == new_parts[::2] and all(map(self.is_same_type, old_parts[1::2], new_parts[1::2]))
+
+    def is_same_type(self, old: str, new: str) -> bool:
+        if old in self.type_names:
+            return self.type_names[old] == new
+        old_parts, new_parts = old.split("::"), new.split("::")
+        if old_parts[0] in self.crates and new_parts[0] in self.crates:
+            # The type has moved. If its old path was promised, that is reported for the path.
+            return old_parts[-1] == new_parts[-1]
+        return old == new
+
+    def instead_of(self, old: Promise) -> list[str]:
+        return [line for line in self.lines.get(old.path, []) if subject(line) == subject(old.line)]
+
+
+class Comparison:
+    def __init__(self, workspace: Workspace, listings: Path) -> None:
+        self.documented = Api(workspace, with_hidden=False)
+        self.public = Api(workspace, with_hidden=True)
+        self.listings = listings
+        self.unreleased = listings / "unreleased.txt"
+        self.exceptions = listings / "exceptions.txt"
+        self.releases = {file: read(file) for file in sorted(listings.glob("[0-9]*.txt"))}
+
+    def breaks(self) -> Iterator[str]:
+        *earlier, latest = self.releases
+        for promise in sorted(self.releases[latest]):
+            if not self.documented.find(promise):
+                yield self.describe(promise, latest)
+        exceptions = read(self.exceptions)
+        broken = {promise: file for file in earlier for promise in self.releases[file] if not self.public.find(promise)}
+        for promise in sorted(broken.keys() - exceptions):
+            yield self.describe(promise, broken[promise])
+        for promise in sorted(exceptions - broken.keys()):
+            yield f"{promise}\n  is in {self.exceptions.name}, but is no broken promise of an earlier release"
+
+    def describe(self, promise: Promise, release: Path) -> str:
+        if self.public.find(promise):
+            state = "hidden"
+        else:
+            state = " or ".join(f"`{line}`" for line in self.public.instead_of(promise)) or "missing or private"
+        return f"{promise}\n  is in {release.name}, but is now {state}"
+
+    def additions(self) -> set[Promise]:
+        *_, latest = self.releases.values()
+        # A new default is an addition, although it keeps the old promise.
+        kept = {old if subject(old.line) == "requires" else self.documented.find(old) for old in latest}
+        return self.documented.promises - kept
+
+    def unlisted(self) -> Iterator[str]:
+        additions, listed = self.additions(), read(self.unreleased)
+        yield from (f"+ {promise}" for promise in sorted(additions - listed))
+        yield from (f"- {promise}" for promise in sorted(listed - additions))
+
+    def update(self) -> None:
+        self.unreleased.write_text(UNRELEASED + render(self.additions()))
+
+    def release(self, name: str) -> None:
+        """Lists the whole documented API, and leaves in the earlier listings only what the new one lacks."""
+        latest = self.listings / f"{len(self.releases) + 1:02}-{name}.txt"
+        latest.write_text(LATEST + render(self.documented.promises))
+        for file, promises in self.releases.items():
+            file.write_text(EARLIER + render({promise for promise in promises if not self.documented.find(promise)}))
+        self.unreleased.write_text(UNRELEASED)
+
+
+def run(comparison: Comparison, *, update: bool = False, release: str | None = None) -> list[str]:
+    """Returns the lines of the error message, or none."""
+    if breaks := list(comparison.breaks()):
+        return [*breaks, "These changes can break programs. See .ci/api-listings/README.md."]
+    if update:
+        comparison.update()
+    if unlisted := list(comparison.unlisted()):
+        advice = "Make new items private or #[doc(hidden)], or promise them with `.ci/api --update`."
+        return [*unlisted, f"The documented API differs from its listings. {advice}"]
+    if release:
+        comparison.release(release)
+    return []
 
 
 def main() -> None:
-    if len(sys.argv) != 3:
-        sys.exit("usage: api.py OLD_FOLDER NEW_FOLDER")
-    # The JSON has millions of objects and no cycles, so the collector would only cost time.
+    parser = argparse.ArgumentParser(prog=".ci/api")
+    parser.add_argument("--json", type=Path, required=True, help=argparse.SUPPRESS)
+    parser.add_argument("--update", action="store_true", help="list the additions since the latest release")
+    parser.add_argument("--release", metavar="NAME", help="list the documented API as that of a new release")
+    arguments = parser.parse_args()
+    # The JSON has millions of objects that live until the end, so the collector would only cost time.
     gc.disable()
-    old, new = (dict(Workspace(Path(folder)).promises()) for folder in sys.argv[1:])
-    if found := list(breaks(old, new)):
-        sys.exit("\n".join([*found, "These changes can break programs. See 'Change the library' in ARCHITECTURE.md."]))
-    print(f"all {len(old)} parts of the documented API are unchanged")
+    comparison = Comparison(Workspace(arguments.json), Path(__file__).with_name("api-listings"))
+    if errors := run(comparison, update=arguments.update, release=arguments.release):
+        sys.exit("\n".join(errors))
+    print(f"the API agrees with the listings of {len(comparison.releases)} releases")
 
 
 if __name__ == "__main__":
