@@ -15,6 +15,7 @@ use crate::mask::masked;
 use frame::Owner;
 use nix::sys::signal::Signal;
 use std::collections::BTreeSet;
+use std::{os::unix::process::ExitStatusExt, process::ExitStatus};
 
 /// The number of frames that tell two crashes apart.
 const FRAMES_MAX: usize = 3;
@@ -107,7 +108,7 @@ impl Report {
         self.kind == Kind::Exception
     }
 
-    /// Returns whether the report can explain an end with a status as [`status_in`] gives it.
+    /// Returns whether the report can explain an end with a status as [`status_name`] gives it.
     pub fn may_end_with(&self, status: &str) -> bool {
         self.kind == Kind::Native || !is_silent(status)
     }
@@ -118,13 +119,21 @@ fn is_silent(status: &str) -> bool {
     status.starts_with("SIG") && status != "SIGABRT"
 }
 
-/// Returns the name of the signal, or else the exit code, from a text that has an `ExitStatus` as Rust formats it.
+/// Returns the name of the signal, or else the exit code.
+pub fn status_name(status: ExitStatus) -> String {
+    signal_or_code(status.signal(), status.code())
+}
+
+/// As [`status_name`], from a stored text that has an `ExitStatus` as Rust formats it.
 pub(crate) fn status_in(text: &str) -> String {
     let number =
         |label: &str| text.split_once(label)?.1.split(|it: char| !it.is_ascii_digit()).next()?.parse::<i32>().ok();
-    let code = number("exit status: ");
+    signal_or_code(number("signal: "), number("exit status: "))
+}
+
+fn signal_or_code(signal: Option<i32>, code: Option<i32>) -> String {
     // A shell adds 128 to the signal that has ended its command.
-    let signal = number("signal: ").or(code.map(|code| code - 128)).and_then(|number| Signal::try_from(number).ok());
+    let signal = signal.or(code.map(|code| code - 128)).and_then(|number| Signal::try_from(number).ok());
     signal.map(|signal| signal.as_str().to_owned()).or(code.map(|code| code.to_string())).unwrap_or_default()
 }
 

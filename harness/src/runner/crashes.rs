@@ -6,13 +6,11 @@ use crate::{
     cluster::end::NodeEnd,
     crash,
     mask::plain,
-    verdict::{End, Identity, Judged, Origin},
+    verdict::{End, Identity, Judged, Origin, Stall},
 };
 
 /// The property that a node violates if it ends by itself.
 pub const PROCESS_LIVENESS: &str = "Process Liveness";
-
-pub(super) const DEADLOCK: &str = "its threads are in a deadlock";
 
 pub(super) fn judge(ends: &[NodeEnd], clock: Clock) -> Judged {
     let crashes = ends.iter().filter(|end| end.facts.excuse().is_none());
@@ -23,7 +21,7 @@ pub(super) fn judge(ends: &[NodeEnd], clock: Clock) -> Judged {
 
 /// `time` is in ns since the start of the workload.
 pub(super) fn recorded(end: &NodeEnd, time: u64) -> End {
-    let status = end.status.map_or(DEADLOCK.to_owned(), |status| status.to_string());
+    let status = end.status.map_or(Stall::Deadlock.to_string(), |status| status.to_string());
     End { node: Some(end.node.clone()), command: None, process: end.pid, time, status, facts: end.facts.clone() }
 }
 
@@ -33,7 +31,7 @@ fn origin(end: &NodeEnd) -> Origin {
         let identity = Identity::Crash { message: "deadlock".to_owned(), frames: Vec::new(), status: String::new() };
         return Origin { process: Some(end.pid), ..Origin::new(identity, Some(&end.node)) };
     };
-    let status = crash::status_in(&status.to_string());
+    let status = crash::status_name(status);
     let output = Vec::from_iter(end.last_output.trim_end().lines().map(plain));
     Origin::new(Identity::of_end(&status, &output), Some(&end.node)).ended(Some(end.pid), &status, &output)
 }
@@ -56,7 +54,9 @@ fn violation(end: &NodeEnd, clock: Clock) -> Violation {
     }
     Violation {
         property: PROCESS_LIVENESS.to_string(),
-        summary: end.crash().map_or_else(|| format!("node {node} cannot go on: {DEADLOCK}"), |exit| exit.summary()),
+        summary: end
+            .crash()
+            .map_or_else(|| format!("node {node} cannot go on: {}", Stall::Deadlock), |exit| exit.summary()),
         explanation,
         time: Some(clock.time(end.noticed)),
         witness: Witness::None,

@@ -10,16 +10,13 @@ use crate::{
     nemesis::{Family, FaultKind, Need},
     store::RunDir,
     test::Commands,
-    verdict::{Gap, Harm, PROCESSES, Rule, Trouble},
+    verdict::{Gap, Harm, PROCESSES, Rule, Topic, Trouble},
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs, io,
     time::Duration,
 };
-
-const STORED_EARLY: &str =
-    "a disk stored changes of names without a sync, to free deleted files, so power failures could not lose them";
 
 /// Adds what the disks know to the facts of a run.
 pub(super) fn weigh(cluster: &Cluster, facts: &mut Facts) {
@@ -38,7 +35,7 @@ pub(super) fn weigh(cluster: &Cluster, facts: &mut Facts) {
     facts.file_system = file_system(cluster, &facts.progress.faults);
     let has_stored_early = cluster.nodes().iter().filter_map(|node| cluster.disk(node)).any(NodeDisk::has_stored_early);
     if has_stored_early && facts.file_system.is_some() {
-        facts.progress.gaps.push(Gap::skipped(STORED_EARLY, ""));
+        facts.progress.gaps.push(Gap::skipped(Topic::NamesStoredEarly, ""));
     }
     if let Some(error) = cluster.nodes().iter().find_map(|node| cluster.disk(node)?.blindness()) {
         facts.warnings.push(format!("calls of sync and syncfs stored nothing: this machine refuses seccomp ({error})"));

@@ -16,7 +16,7 @@ use crate::{
     },
     history::Outcome,
     nemesis,
-    verdict::{Gap, GapKind, LOGS, NETWORK, OWN_CHECK, PROCESSES, RECORD, Weight},
+    verdict::{Gap, GapKind, LOGS, NETWORK, OWN_CHECK, PROCESSES, RECORD, Topic, Weight},
 };
 use std::collections::BTreeMap;
 
@@ -48,8 +48,7 @@ pub(super) fn of_operations(
         Vec::from_iter(facts.assertions.situations().filter(|it| it.count == 0 && !test.requires_assertions));
     gaps.extend(assertions::gap(unreached.iter().map(|it| it.name.as_str())).map(remark));
     if let Some(sentence) = facts.assertions.silence() {
-        let topic = "a program kept a file for assertions open and wrote nothing".to_owned();
-        gaps.push(Gap::remark(GapKind::Skipped { topic }, sentence, false));
+        gaps.push(Gap::remark(GapKind::Skipped { topic: Topic::SilentAssertions }, sentence, false));
     }
     gaps.extend(test.value_bytes.and_then(|most| long_values::shortfall(&record.operations, most)).map(remark));
 

@@ -7,7 +7,7 @@ use crate::{
     cluster::Cluster,
     net::{Distribution, Rule},
     span::Span,
-    verdict::Gap,
+    verdict::{Gap, Topic},
 };
 use std::{
     collections::BTreeMap,
@@ -15,7 +15,6 @@ use std::{
     time::{Duration, Instant},
 };
 
-const NOT_CHECKED: &str = "catching up was not checked";
 /// A node may stand still for at least this long. Leaders and TCP wait longer after each attempt that has failed.
 pub(super) const PATIENCE_MIN: Duration = Duration::from_secs(30);
 /// The pause between two looks doubles from the first of these to the second.
@@ -41,7 +40,7 @@ pub(super) async fn find(cluster: &Cluster, data: DataType, is_healed: bool, gap
     if !(test.has_probes() && test.demands_service() && (has_messages || cluster.profile().reports_applied)) {
         return Vec::new();
     } else if !is_healed {
-        gaps.push(Gap::skipped(NOT_CHECKED, ", because a fault was not undone"));
+        gaps.push(Gap::skipped(Topic::CatchUp, ", because a fault was not undone"));
         return Vec::new();
     }
     let mut members = test.first_nodes();
@@ -57,7 +56,7 @@ pub(super) async fn find(cluster: &Cluster, data: DataType, is_healed: bool, gap
             true => "no status came",
             false => "the messages do not show who is a member",
         };
-        gaps.push(Gap::skipped(NOT_CHECKED, &format!(" for {}: {reason}", members.join(", "))));
+        gaps.push(Gap::skipped(Topic::CatchUp, &format!(" for {}: {reason}", members.join(", "))));
     }
     // Two nodes may repeat a request and its refusal without a pause. A simulation would need minutes for 30 s of that.
     let (links, delay) = (cluster.links(), DELAY_MAX.min(test.fail_over() / DELAYS_PER_FAIL_OVER));
@@ -97,7 +96,7 @@ async fn await_all(
         let hidden = Vec::from_iter(behind.keys().filter(|node| is_hidden(node)).cloned()).join(", ");
         behind.retain(|node, _| !is_hidden(node));
         if !hidden.is_empty() {
-            gaps.push(Gap::skipped(NOT_CHECKED, &format!(" for {hidden}: the progress was not shown any more")));
+            gaps.push(Gap::skipped(Topic::CatchUp, &format!(" for {hidden}: the progress was not shown any more")));
         }
         for (node, Progress { own, asked, .. }) in now {
             if let Some(best) = behind.get_mut(&node).filter(|best| best.own < own || asked < best.asked) {

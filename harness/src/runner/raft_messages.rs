@@ -8,7 +8,7 @@ use crate::{
         raft_messages::{NAME, Skipped},
     },
     cluster::Cluster,
-    verdict::{Gap, GapKind},
+    verdict::{Gap, GapKind, Topic},
 };
 
 /// Returns the first violation so far.
@@ -36,13 +36,12 @@ pub(super) async fn judge(cluster: &Cluster, clock: Clock, gaps: &mut Vec<Gap>) 
         _ => gaps.extend(checker.skipped().iter().map(gap)),
     }
     if monitor.has_silent_decoder() {
-        let topic = format!("{NAME} did not check the last traffic");
-        gaps.push(Gap::skipped(topic, ", because the decoder printed nothing for it"));
+        gaps.push(Gap::skipped(Topic::LastRaftMessages, ", because the decoder printed nothing for it"));
     }
     Some(result)
 }
 
 fn gap(skipped: &Skipped) -> Gap {
-    let topic = format!("{NAME} did not check {}", skipped.kind().replace('-', " "));
+    let topic = Topic::RaftRules { kind: skipped.kind().to_owned() };
     Gap::remark(GapKind::Skipped { topic }, format!("{NAME} did not check {skipped}"), false)
 }

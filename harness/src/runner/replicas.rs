@@ -14,12 +14,9 @@ use crate::{
     cluster::Cluster,
     future::{join_all, within},
     span::Span,
-    verdict::Gap,
+    verdict::{Gap, Topic},
 };
 use std::time::Duration;
-
-const NOT_COMPARED: &str = "the replicas were not compared";
-const NOT_ALL: &str = "not all replicas were compared";
 
 #[derive(Default)]
 pub(super) struct Comparison {
@@ -42,16 +39,18 @@ pub(super) async fn compare(cluster: &Cluster, clients: &Clients, is_healed: boo
     let nodes = cluster.nodes().iter().filter(|node| cluster.system().dump(cluster.spec(node)).is_some());
     let (damaged, nodes): (Vec<_>, Vec<_>) = nodes.map(String::as_str).partition(|it| cluster.has_damaged_data(it));
     match damaged.len() + nodes.len() {
-        1 if cluster.nodes().len() > 1 => return skipped(NOT_COMPARED, ": only one node has `digest` or `dump`"),
+        1 if cluster.nodes().len() > 1 => return skipped(Topic::Replicas, ": only one node has `digest` or `dump`"),
         0 | 1 => return Comparison::default(),
         _ => {}
     }
     if !is_healed || nodes.len() < 2 {
-        return skipped(NOT_COMPARED, ", because a fault was not undone");
+        return skipped(Topic::Replicas, ", because a fault was not undone");
     }
     let mut comparison = await_agreement(cluster, clients, &nodes).await;
     if !damaged.is_empty() {
-        comparison.gap.get_or_insert(Gap::skipped(NOT_ALL, &format!(": a fault had damaged {}", damaged.join(", "))));
+        comparison
+            .gap
+            .get_or_insert(Gap::skipped(Topic::SomeReplicas, &format!(": a fault had damaged {}", damaged.join(", "))));
     }
     comparison
 }
@@ -108,14 +107,14 @@ fn judged(result: CheckResult) -> Comparison {
     Comparison { result: Some(result), ..Comparison::default() }
 }
 
-fn skipped(topic: &str, detail: &str) -> Comparison {
+fn skipped(topic: Topic, detail: &str) -> Comparison {
     Comparison { gap: Some(Gap::skipped(topic, detail)), ..Comparison::default() }
 }
 
 fn equal(replicas: &[Replica]) -> Comparison {
     let (nodes, entries) = (replicas.len() as u64, replicas[0].entries.count() as u64);
     if entries == 0 {
-        return skipped(NOT_COMPARED, ": no node showed any data");
+        return skipped(Topic::Replicas, ": no node showed any data");
     }
     let summary = || format!("{nodes} nodes have the same data");
     judged(CheckResult::of(Vec::new(), [("nodes", nodes), ("entries", entries)], summary))
@@ -129,7 +128,10 @@ fn diverged(pair: [&Replica; 2], all: &[Replica], clients: &Clients) -> Comparis
 
 fn apart(pair: [&Replica; 2], cluster: &Cluster, patience: Duration) -> Comparison {
     if cluster.may_be_removed(&pair[1].node) {
-        return skipped(NOT_ALL, &format!(": {} differs, but a late request may have removed it", pair[1].node));
+        return skipped(
+            Topic::SomeReplicas,
+            &format!(": {} differs, but a late request may have removed it", pair[1].node),
+        );
     }
     let [one, other] = pair.map(|Replica { node, revision, .. }| match revision {
         Some(revision) => format!("{node} (revision {revision})"),
@@ -145,7 +147,8 @@ fn apart(pair: [&Replica; 2], cluster: &Cluster, patience: Duration) -> Comparis
 /// A comparison that a system file asks for must not be left out of a valid run.
 fn undecided(cluster: &Cluster, reason: &str) -> Comparison {
     if !cluster.profile().has_user_probes {
-        return skipped(NOT_ALL, &format!(": {reason}"));
+        return skipped(Topic::SomeReplicas, &format!(": {reason}"));
     }
-    judged(CheckResult { verdict: Verdict::Unknown, summary: format!("{NOT_ALL}: {reason}"), ..CheckResult::default() })
+    let summary = format!("{}: {reason}", Topic::SomeReplicas);
+    judged(CheckResult { verdict: Verdict::Unknown, summary, ..CheckResult::default() })
 }

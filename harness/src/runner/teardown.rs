@@ -6,7 +6,7 @@ use crate::{
     cluster::Cluster,
     machine::monotonic_ns,
     store::RunDir,
-    verdict::{Evidence, Gap, Identity, Judged, LOGS, Rule},
+    verdict::{Evidence, Gap, Identity, Judged, LOGS, Rule, Topic},
 };
 
 /// Stops the nodes, and adds what they report meanwhile to the evidence and to the results. Returns whether there was any.
@@ -33,7 +33,7 @@ pub(super) async fn stop(cluster: &Cluster, run: &RunDir, results: &mut Results,
     // This also completes the files with the output.
     let failure = rules.has_violations().then(|| cluster.own_failures()).and_then(|all| all.into_iter().next());
     if let Some(failure) = failure {
-        let topic = "the output of the nodes at their final stop was not checked";
+        let topic = Topic::OutputAtFinalStop;
         evidence.gaps.extend(evidence.troubles.is_empty().then(|| Gap::skipped(topic, &format!(": {failure}"))));
     } else if rules.has_violations() && !evidence.is_interrupted {
         let judged = logs::judge(&rules, run, cluster.nodes(), &mut Evidence::default());
@@ -49,9 +49,7 @@ fn add_new(checker: &str, judged: Judged, results: &mut Results, evidence: &mut 
         match origin.identity {
             _ if known.contains(&origin.identity) => {}
             Identity::ForbiddenLine { .. } => {
-                let topic =
-                    "a forbidden line was not counted, because it came when the nodes were stopped after the test";
-                evidence.gaps.push(Gap::skipped(topic, &format!(": {}", violation.summary)));
+                evidence.gaps.push(Gap::skipped(Topic::ForbiddenLineAtFinalStop, &format!(": {}", violation.summary)));
             }
             _ => new.push((violation, origin)),
         }

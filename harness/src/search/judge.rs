@@ -188,14 +188,14 @@ impl Search<'_> {
     /// Counts what a trial has skipped or excused.
     fn count_gaps(&mut self, evidence: &Evidence, outcome: &Outcome) {
         let mut topics = BTreeSet::from_iter(evidence.gaps.iter().filter_map(|gap| match &gap.kind {
-            GapKind::Skipped { topic } => Some(topic.as_str()),
+            GapKind::Skipped { topic } => Some(topic.to_string()),
             _ => None,
         }));
         if outcome.exit == Exit::Interrupted && outcome.results.is_none() && !self.is_ended() {
-            topics.insert("a simulation had to be killed, so what its programs had reported was not read");
+            topics.insert("a simulation had to be killed, so what its programs had reported was not read".to_owned());
         }
         for topic in topics {
-            self.state.note_gap(topic);
+            self.state.note_gap(&topic);
         }
     }
 }

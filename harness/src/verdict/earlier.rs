@@ -1,6 +1,8 @@
 //! Reads the results of runs that were stored without their evidence. Only this module parses Whitewater's sentences, so
 //! it has their old words, which must not change.
 
+mod topic;
+
 use super::{Accusation, Evidence, Identity, Judged, LOGS, OWN_CHECK, Origin, PROCESSES, Printed};
 use crate::{
     checker::{Results, Violation, Witness, raft_safety},

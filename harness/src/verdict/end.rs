@@ -1,9 +1,16 @@
 //! The record of a program that has failed, and the one decision whether that is excused.
 
-use super::{Accusation, Evidence, Gap, Identity, Manner, Origin, PROCESSES, Rule};
-use crate::{checker::Results, history::Outcome, test::Commands};
+use super::{Accusation, Evidence, Gap, Identity, Manner, Origin, PROCESSES, Rule, Stall, Topic};
+use crate::{
+    checker::{Results, Verdict},
+    history::Outcome,
+    test::Commands,
+};
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    process::ExitStatus,
+};
 
 /// A node that has ended by itself, or a command that has not succeeded.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -31,6 +38,12 @@ pub struct EndFacts {
     /// Whether a command has outlasted its timeout after a fault. A control run has to show whether it is meant to end.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_overdue: bool,
+    /// The reason why the runner has killed a command that did not end.
+    #[serde(skip)]
+    pub stall: Option<Stall>,
+    /// The status with which a command has ended by itself, unless the failure is that of its child.
+    #[serde(skip)]
+    pub exit: Option<ExitStatus>,
     /// Each of them becomes an accusation, which is saved.
     #[serde(skip)]
     pub(crate) failed_tests: Vec<FailedTest>,
@@ -47,7 +60,7 @@ pub(crate) struct FailedTest {
 impl EndFacts {
     pub(crate) fn new(manner: Manner, conditions: impl IntoIterator<Item = (Rule, bool)>) -> EndFacts {
         let conditions = conditions.into_iter().filter(|(_, holds)| *holds).map(|(rule, _)| rule).collect();
-        EndFacts { manner, conditions, is_overdue: false, failed_tests: Vec::new() }
+        EndFacts { manner, conditions, is_overdue: false, stall: None, exit: None, failed_tests: Vec::new() }
     }
 
     /// Returns the rule that excuses the end. The runner asks this during the run, too, to restart a node and to write the
@@ -74,6 +87,14 @@ pub(crate) fn has_outcome(results: &Results, name: &str, outcome: Outcome) -> bo
     results.stats.operations.get(name).and_then(|ends| ends.get(outcome.name())) > Some(&0)
 }
 
+/// Returns the summary of the checker `commands` if no command has failed.
+pub fn summary_of_commands(succeeded: u64) -> String {
+    match succeeded {
+        0 => "no command succeeded".to_owned(),
+        _ => format!("{succeeded} succeeded, and none failed by itself"),
+    }
+}
+
 fn count_name(rule: Rule) -> String {
     format!("excused by {rule}")
 }
@@ -95,8 +116,7 @@ impl Evidence {
         for ((_, rule), group) in excused(&ends) {
             let Some(weight) = rule.weight() else { continue };
             let End { node, command, status, .. } = group[0];
-            let program = if command.is_some() { "command" } else { "node" };
-            let topic = format!("the rule `{rule}` excused a {program} that ended {}", rule.condition());
+            let topic = if command.is_some() { Topic::ExcusedCommand { rule } } else { Topic::ExcusedNode { rule } };
             let name = command.as_deref().or(node.as_deref()).unwrap_or_default();
             let more = if group.len() > 1 { format!(", {} such ends in all", group.len()) } else { String::new() };
             self.gaps.push(Gap { weight, ..Gap::skipped(topic, &format!(" ({name}: {status}{more})")) });
@@ -118,7 +138,6 @@ impl Evidence {
 
     /// Takes the excuse from an overdue command that has ended without faults.
     pub(crate) fn accuse_of_hang(&mut self, command: &str, results: &mut Results) {
-        let earlier = self.excuses_of(Commands::NAME);
         let mut status = String::new();
         for end in self.ends.iter_mut().filter(|end| end.facts.is_overdue && end.command.as_deref() == Some(command)) {
             end.facts.conditions.remove(&Rule::Endless);
@@ -129,7 +148,9 @@ impl Evidence {
         self.accusations.push(Accusation { origin: Origin::new(identity, None), ..Accusation::not_recovered(summary) });
         if let Some(result) = results.checkers.get_mut(Commands::NAME) {
             result.counts.remove(&count_name(Rule::Endless));
-            result.summary = result.summary.replace(&earlier, &self.excuses_of(Commands::NAME));
+            if let (Verdict::Valid, Some(succeeded)) = (result.verdict, result.counts.get("ok")) {
+                result.summary = summary_of_commands(*succeeded) + &self.excuses_of(Commands::NAME);
+            }
         }
     }
 

@@ -1,5 +1,6 @@
 //! Something that a run has not shown.
 
+use super::Topic;
 use serde::{Deserialize, Serialize};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -21,8 +22,11 @@ pub enum GapKind {
     Operations,
     /// The faults had too little effect. A search adds up those of all its trials.
     Faults,
-    /// Something was not checked, or was excused. A search counts its trials by `topic`, which has no numbers and no causes.
-    Skipped { topic: String },
+    /// Something was not checked, or was excused.
+    Skipped {
+        #[serde(deserialize_with = "Topic::read_any_version")]
+        topic: Topic,
+    },
 }
 
 /// The effect of a gap on a run without a violation.
@@ -50,8 +54,7 @@ impl Gap {
     }
 
     /// Creates a remark that consists of its topic and a detail, such as `, because a fault was not undone`.
-    pub(crate) fn skipped(topic: impl Into<String>, detail: &str) -> Gap {
-        let topic = topic.into();
+    pub(crate) fn skipped(topic: Topic, detail: &str) -> Gap {
         let sentence = format!("{topic}{detail}");
         Gap::new(GapKind::Skipped { topic }, Weight::Remark, sentence)
     }

@@ -3,11 +3,12 @@
 use crate::{
     crash::{self, Defect, Report},
     mask::plain,
+    span::Span,
     system::LogRules,
 };
 use nix::sys::signal::Signal::{self, SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGKILL, SIGSEGV, SIGSYS, SIGTERM, SIGTRAP};
 use serde::{Deserialize, Serialize};
-use std::{os::unix::process::ExitStatusExt, process::ExitStatus};
+use std::{fmt, os::unix::process::ExitStatusExt, process::ExitStatus};
 
 /// The exit codes of a panic in Go and in Rust.
 const PANIC_CODES: [i32; 2] = [2, 101];
@@ -28,6 +29,26 @@ pub enum Manner {
     Deadlock,
     /// It did not end within its time.
     Hang,
+}
+
+/// The evidence that a program does not end by itself.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Stall {
+    Deadlock,
+    Recovery(Span),
+    Timeout(Span),
+}
+
+impl fmt::Display for Stall {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (limit, setting) = match self {
+            Stall::Deadlock => return formatter.write_str("its threads are in a deadlock"),
+            Stall::Recovery(limit) => (limit, "--recovery"),
+            Stall::Timeout(limit) => (limit, "`timeout` in [commands]"),
+        };
+        write!(formatter, "it did not end within {limit} without faults ({setting})")
+    }
 }
 
 impl Manner {

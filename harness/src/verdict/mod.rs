@@ -22,20 +22,22 @@ mod reason;
 mod rule;
 #[allow(clippy::disallowed_methods)]
 mod stored;
+mod topic;
 mod trouble;
 
 pub(crate) use accusation::Judged;
 pub use accusation::{Accusation, Origin};
 pub(crate) use earlier::kind_in_words;
 pub use end::{End, EndFacts};
-pub(crate) use end::{FailedTest, has_outcome};
+pub(crate) use end::{FailedTest, has_outcome, summary_of_commands};
 pub use gap::{Gap, GapKind, Weight};
 pub use identity::Identity;
 pub use judge::{Judgement, judge};
-pub use manner::Manner;
+pub use manner::{Manner, Stall};
 pub use reason::Reason;
 pub use rule::Rule;
 pub(crate) use stored::save_subject;
+pub use topic::Topic;
 pub use trouble::{Harm, Trouble, TroubleKind};
 
 use crate::checker::{

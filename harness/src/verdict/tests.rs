@@ -41,7 +41,7 @@ fn trouble() -> impl Strategy<Value = Trouble> {
 }
 
 fn gap() -> impl Strategy<Value = Gap> {
-    let kinds = vec![GapKind::Operations, GapKind::Faults, GapKind::Skipped { topic: "topic".to_owned() }];
+    let kinds = vec![GapKind::Operations, GapKind::Faults, GapKind::Skipped { topic: Topic::CatchUp }];
     let weights = vec![Weight::Warning, Weight::Remark, Weight::ProvesNothing];
     let other = (select(kinds), select(weights)).prop_map(|(kind, weight)| Gap::new(kind, weight, ""));
     prop_oneof![4 => other, 1 => select(&CHECKERS[..]).prop_map(|checker| Gap::undecided(checker, String::new()))]

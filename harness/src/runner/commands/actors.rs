@@ -12,7 +12,7 @@ use crate::{
         actors::{ActorKind, Actors, CommandEnds, Ending, NewClient, Setting, Unfinished, Work},
     },
     test::{CommandKind, Commands, Test},
-    verdict::{Gap, Harm, Judged, Trouble, Weight},
+    verdict::{Gap, Harm, Judged, Topic, Trouble},
 };
 use std::{convert::Infallible, io};
 
@@ -103,7 +103,7 @@ impl Actors for CommandRunner<'_> {
     }
 
     fn gaps(&self) -> Vec<Gap> {
-        let remark = |sentence: &String| Gap { weight: Weight::Remark, ..Gap::skipped(sentence.clone(), "") };
+        let remark = |topic: &Topic| Gap::skipped(topic.clone(), "");
         let state = lock(&self.state);
         state.missing_tools.iter().map(remark).chain(state.suites.gaps()).collect()
     }

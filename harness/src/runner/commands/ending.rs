@@ -11,14 +11,13 @@ use crate::{
     lock,
     mask::plain,
     outcome::Completion,
-    runner::crashes::DEADLOCK,
     span::Span,
     test::CommandKind::{self, Eventually, Finally, First},
     threads,
-    verdict::{EndFacts, Manner, Rule},
+    verdict::{EndFacts, Manner, Rule, Stall, Topic},
 };
 use simulator::guest::{self, CrashKind, Deadlock};
-use std::{fmt, future::pending, process::ExitStatus, slice, time::Duration};
+use std::{future::pending, process::ExitStatus, slice, time::Duration};
 use tokio::time::sleep;
 
 /// How often to look for a deadlock. At the end of the run, a fault may have killed the command.
@@ -38,15 +37,14 @@ pub(super) enum Cut {
     Deadlock(Deadlock),
 }
 
-impl fmt::Display for Cut {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (limit, setting) = match *self {
-            Cut::Stopped(reason) => return formatter.write_str(reason),
-            Cut::Deadlock(_) => return formatter.write_str(DEADLOCK),
-            Cut::Recovery(limit) => (limit, "--recovery"),
-            Cut::Timeout(limit) => (limit, "`timeout` in [commands]"),
-        };
-        write!(formatter, "it did not end within {} without faults ({setting})", Span(limit))
+impl Cut {
+    fn stall(self) -> Option<Stall> {
+        match self {
+            Cut::Stopped(_) => None,
+            Cut::Deadlock(_) => Some(Stall::Deadlock),
+            Cut::Recovery(limit) => Some(Stall::Recovery(Span(limit))),
+            Cut::Timeout(limit) => Some(Stall::Timeout(Span(limit))),
+        }
     }
 }
 
@@ -148,7 +146,7 @@ impl<'a> Started<'a> {
         if let Some(tool) = self.launch.skipped_tool(output) {
             lock(&self.runner.state)
                 .missing_tools
-                .insert(format!("{} called {tool}, which is not installed", self.name));
+                .insert(Topic::MissingTool { command: self.name.clone(), tool: tool.to_owned() });
         }
         // An abort adds nothing to a failure of the command itself.
         let aborted = || self.crashed_child(CrashKind::Abort, output).filter(|_| status.success() || is_killed(status));
@@ -163,6 +161,7 @@ impl<'a> Started<'a> {
         let hidden_words = hidden.as_ref().map(|child| format!("{CRASHED_CHILD}: {}", child.words));
         if let Some(child) = hidden {
             facts.manner = child.manner;
+            facts.exit = None;
             // The later output of the script does not tell one crash from another.
             lines = vec![child.words];
             if child.is_before_error || !facts.conditions.contains(&Rule::DiskError) {
@@ -184,7 +183,12 @@ impl<'a> Started<'a> {
         if let (Some(Rule::Whitewater), Some(refused)) = (facts.excuse(), refused) {
             lock(&self.runner.state).refusals.insert(format!("{} failed after {}", self.name, refusal(refused.call)));
         }
-        let words = hidden_words.or(cut.map(|cut| cut.to_string())).unwrap_or_else(|| status.to_string());
+        let words = match (hidden_words, cut, facts.stall) {
+            (Some(words), ..) => words,
+            (None, Some(Cut::Stopped(reason)), _) => reason.to_owned(),
+            (None, _, Some(stall)) => stall.to_string(),
+            (None, _, None) => status.to_string(),
+        };
         completion.error = Some(match (facts.excuse(), cut) {
             (Some(rule), None) => format!("it ended {} ({status})", rule.condition()),
             _ => words.clone(),
@@ -249,7 +253,8 @@ impl<'a> Started<'a> {
             (Rule::Endless, may_be_endless),
         ];
         let is_overdue = matches!(cut, Some(Cut::Timeout(_))) && runner.has_had_faults();
-        EndFacts { is_overdue, ..EndFacts::new(manner, conditions) }
+        let exit = cut.is_none().then_some(status);
+        EndFacts { is_overdue, stall: cut.and_then(Cut::stall), exit, ..EndFacts::new(manner, conditions) }
     }
 
     /// Returns whether Whitewater has failed to serve the disk. The cluster reports that trouble.

@@ -11,7 +11,10 @@ use crate::{
         CommandKind::{self, Eventually, Finally},
         Commands,
     },
-    verdict::{End, FailedTest, Gap, GapKind, Identity, Judged, Manner, Origin, Rule, Weight},
+    verdict::{
+        End, FailedTest, Gap, GapKind, Identity, Judged, Manner, Origin, Rule, Stall, Topic, Weight,
+        summary_of_commands,
+    },
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -50,9 +53,9 @@ pub fn failures(record: &Record, ends: &CommandEnds) -> Judged {
     }
     let count = |outcome| with_outcome(record, outcome).count() as u64;
     let (ok, cut) = (count(Outcome::Ok), count(Outcome::Info));
-    let valid = || format!("{ok} succeeded, and none failed by itself");
+    let valid = || summary_of_commands(ok);
     let judged = Judged::of(found, [("ok", ok), ("failed", count(Outcome::Fail)), ("stopped", cut)], valid);
-    Judged { result: judged.result.not_judged_unless(ok > 0, "no command succeeded"), ..judged }
+    Judged { result: judged.result.not_judged_unless(ok > 0, &valid()), ..judged }
 }
 
 fn with_outcome(record: &Record, outcome: Outcome) -> impl Iterator<Item = &Operation> {
@@ -74,7 +77,11 @@ fn accuse(operation: &Operation, faults: &[Fault], ended: Option<&End>) -> (Viol
     let output = operation.output.as_array().into_iter().flatten();
     let output = Vec::from_iter(output.filter_map(|line| line.as_str().map(str::to_owned)));
     let error = operation.error.as_deref().unwrap_or_default();
-    let status = crash::status_in(error);
+    let status = match ended {
+        Some(end) => end.facts.exit.map(crash::status_name).unwrap_or_default(),
+        // A history alone has the status only as text.
+        None => crash::status_in(error),
+    };
     let process = ended.map(|it| it.process);
     let node = operation.node.as_deref();
     let origin = match ended.map(|it| it.facts.manner) {
@@ -142,7 +149,7 @@ pub fn gaps(commands: &Commands, record: &Record, ends: &CommandEnds) -> Vec<Gap
         if !starts.is_empty() {
             gaps.extend(unfinished(name, &starts, ends));
         } else if CommandKind::is(name, &[Finally]) && with_outcome(record, Outcome::Info).next().is_some() {
-            gaps.push(Gap::skipped(format!("{name} did not run, because not every command ended by itself"), ""));
+            gaps.push(Gap::skipped(Topic::FinallyNotRun { command: name.to_owned() }, ""));
         } else {
             untried.push(name);
         }
@@ -161,13 +168,20 @@ fn unfinished(name: &str, starts: &[&Operation], ends: &CommandEnds) -> Option<G
     let mut hung = stopped.filter(|end| {
         matches!(end.facts.manner, Manner::Hang | Manner::Deadlock) || end.facts.conditions.contains(&Rule::Endless)
     });
-    let hung = hung.next().map(|end| end.status.as_str());
-    let error = hung.or(starts.last()?.error.as_deref().filter(|_| !has(Outcome::Fail)))?;
+    let hung = hung.next();
+    let error = match hung {
+        Some(end) => &end.status,
+        None if has(Outcome::Fail) => return None,
+        None => starts.last()?.error.as_deref()?,
+    };
     let sentence = match has(Outcome::Ok) {
         false => format!("{name} never succeeded: {error}"),
         true if hung.is_some() || is_ending => format!("{name} was stopped: {error}"),
         true => return None,
     };
-    let kind = if hung.is_some() { GapKind::Skipped { topic: sentence.clone() } } else { GapKind::Operations };
-    Some(Gap::remark(kind, sentence, is_ending))
+    let Some(end) = hung else { return Some(Gap::remark(GapKind::Operations, sentence, is_ending)) };
+    // If the runner has not killed the command, its runtime has reported the deadlock.
+    let stall = end.facts.stall.unwrap_or(Stall::Deadlock);
+    let topic = Topic::StalledCommand { command: name.to_owned(), has_succeeded: has(Outcome::Ok), stall };
+    Some(Gap::remark(GapKind::Skipped { topic }, sentence, is_ending))
 }

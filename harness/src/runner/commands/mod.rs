@@ -34,7 +34,7 @@ use crate::{
         CommandKind::{self, Anytime, Eventually, Finally, First, Singleton},
         Commands,
     },
-    verdict::{End, Gap},
+    verdict::{End, Gap, Topic},
     world::ProcessState,
 };
 use ending::{Cut, Finished};
@@ -99,7 +99,7 @@ struct State {
     /// A sentence for each command that has failed after a call that only the served disk refuses.
     refusals: BTreeSet<String>,
     /// A sentence for each tool that a script has not found.
-    missing_tools: BTreeSet<String>,
+    missing_tools: BTreeSet<Topic>,
     /// The process groups of commands that have left processes behind.
     left_behind: Vec<process::Group>,
 }
@@ -321,10 +321,7 @@ impl<'a> CommandRunner<'a> {
         let start = self.cluster.now();
         while lock(&self.state).left_behind.iter().any(process::Group::exists) {
             if self.cluster.now() - start > CHILDREN_WAIT {
-                return Some(Gap::skipped(
-                    "a command left a process running, whose later assertions were not read",
-                    "",
-                ));
+                return Some(Gap::skipped(Topic::LeftoverProcess, ""));
             }
             self.cluster.sleep(POLL).await;
         }

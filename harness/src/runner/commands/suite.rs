@@ -11,7 +11,7 @@ use crate::{
     lock,
     outcome::Completion,
     test::{CommandKind, Commands},
-    verdict::{EndFacts, FailedTest, Gap, GapKind, Manner, Rule, Weight},
+    verdict::{EndFacts, FailedTest, Gap, GapKind, Manner, Rule, Topic, Weight},
     words::plural,
 };
 use std::{
@@ -47,17 +47,14 @@ impl Suites {
         let undecided = || GapKind::Undecided { checker: Commands::NAME.to_owned() };
         let mut gaps = Vec::from_iter(self.unreadable.iter().map(|it| Gap::new(undecided(), Weight::Unknown, it)));
         for (name, tests) in &self.excused {
-            let topic = format!("failed tests of {name} do not count, because the command was excused");
+            let topic = Topic::ExcusedTests { command: name.clone() };
             gaps.push(Gap::skipped(
                 topic,
                 &format!(": {}", some_of(&Vec::from_iter(tests.iter().map(String::as_str)))),
             ));
         }
         for name in &self.unfinished {
-            gaps.push(Gap::skipped(
-                format!("{name} has left a JUnit file unfinished, which may lack failed tests"),
-                "",
-            ));
+            gaps.push(Gap::skipped(Topic::UnfinishedJunit { command: name.clone() }, ""));
         }
         let is_decisive = !self.commands.iter().any(|(name, has_passed)| *has_passed && runs_under_faults(name));
         for name in never_passed(&self.commands) {
