@@ -6,6 +6,7 @@ use super::{
     values::value_text,
 };
 use crate::history::Operation;
+use crate::property::Property;
 use serde_json::Value;
 
 /// Accuses an operation that got `value` from the object with this key. `noun` is the kind of the object, `initial` its
@@ -29,4 +30,4 @@ pub fn impossible_value(
 }
 
 /// The name of the property.
-pub const IMPOSSIBLE_VALUE: &str = "Impossible Value";
+pub const IMPOSSIBLE_VALUE: &str = Property::ImpossibleValue.name();

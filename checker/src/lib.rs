@@ -84,6 +84,8 @@ mod ordering;
 pub mod parallel;
 pub mod promise;
 #[doc(hidden)]
+pub mod property;
+#[doc(hidden)]
 pub mod protobuf;
 pub mod raft_messages;
 pub mod raft_safety;
@@ -123,7 +125,7 @@ pub use service::{
     Staleness, Stats, availability, coverage, performance, stats,
 };
 #[doc(hidden)]
-pub use service::{LIMITS, SURVIVAL, is_served, outlived, protocol_coverage, standstills};
+pub use service::{LIMITS, SURVIVAL, SituationKind, is_served, outlived, protocol_coverage, standstills};
 pub use transactions::Transactions;
 pub use verdict::{CheckResult, Verdict, Violation};
 #[doc(hidden)]

@@ -182,14 +182,16 @@ pub struct WitnessEvent {
     pub text: String,
 }
 
-// Checkers of users build this struct, so it can get no field for the receiver.
+/// Results store a message as this tag, its receiver, a space and its description. Only the description may be reworded.
+const MESSAGE_TAG: &str = "sent ";
+
 impl WitnessEvent {
     pub(crate) fn sent([from, to]: [&str; 2], time: u64, message: impl std::fmt::Display) -> WitnessEvent {
-        WitnessEvent { node: from.to_owned(), line: 0, time, text: format!("sent {to} {message}") }
+        WitnessEvent { node: from.to_owned(), line: 0, time, text: format!("{MESSAGE_TAG}{to} {message}") }
     }
 
     /// Returns the receiver and the description of a message.
     pub fn message(&self) -> Option<(&str, &str)> {
-        self.text.strip_prefix("sent ").filter(|_| self.line == 0)?.split_once(' ')
+        self.text.strip_prefix(MESSAGE_TAG).filter(|_| self.line == 0)?.split_once(' ')
     }
 }

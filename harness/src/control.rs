@@ -143,6 +143,10 @@ impl Observer for UntilVerdict {
         self.0.observe_setup(progress);
     }
 
+    fn set_open_ended(&self, is_open: bool) {
+        self.0.set_open_ended(is_open);
+    }
+
     fn set_time(&self, now: Instant) {
         self.0.set_time(now);
     }

@@ -13,6 +13,10 @@ use std::io;
 /// The beginning of the error in the history if an answer does not fit its request.
 pub const UNEXPECTED: &str = "unexpected reply";
 
+/// The beginning of the error in the history if a call has run out of time.
+#[doc(hidden)]
+pub const TIMEOUT: &str = "timeout";
+
 /// The error of a compare-and-set that has read another value, which may be stale. Unlike [`MISMATCH`], it claims nothing.
 pub(crate) const UNCONFIRMED_MISMATCH: &str = "unconfirmed mismatch";
 
@@ -26,7 +30,7 @@ pub enum CallError {
     #[error("connection lost before the request was sent: {0}")]
     NotSent(io::Error),
     /// The connection was not opened within the timeout, so nothing was sent.
-    #[error("timeout while connecting")]
+    #[error("{TIMEOUT} while connecting")]
     ConnectTimeout,
     /// The call failed while the client still read what it was going to change.
     #[error("nothing was written: {0}")]
@@ -50,7 +54,7 @@ pub enum CallError {
     #[error("connection lost: {0}")]
     Lost(io::Error),
     /// No reply was received within the timeout.
-    #[error("timeout")]
+    #[error("{TIMEOUT}")]
     Timeout,
     /// The received bytes are not a valid reply.
     #[error("garbled reply: {0}")]

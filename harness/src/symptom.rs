@@ -20,7 +20,7 @@ pub struct Symptom {
     pub property: String,
 }
 
-/// Formats the symptom as `raft-safety: Election Safety`.
+/// Formats the symptom as `raft-safety: Election Safety`. Accept files have this form, so it must not change.
 impl fmt::Display for Symptom {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}: {}", self.checker, self.property)

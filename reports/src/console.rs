@@ -231,10 +231,14 @@ impl Observer for Console {
         self.entry(None, "setup", Ink::Faint, &format!("after {seconds:.1} s{time}, {awaited}"));
     }
 
+    fn set_open_ended(&self, is_open: bool) {
+        self.state(|state| state.is_open = is_open);
+    }
+
     fn observe(&self, event: &RunEvent) {
         match event {
             RunEvent::Started { summary, seed, directory, time_limit } => {
-                self.state(|state| (state.time_limit, state.is_open) = (*time_limit, summary.ends_with(OR_MORE)));
+                self.state(|state| state.time_limit = *time_limit);
                 // The seed is printed first, so that it is known even if the run fails at once.
                 let seed = format!("seed {seed}");
                 let column = seed.chars().count() + 3;

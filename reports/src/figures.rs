@@ -6,7 +6,7 @@ use crate::{
     wrap::NO_BREAK,
 };
 use harness::{
-    checker::{Aftermath, Availability, Gap, Situation, Stats, assertions},
+    checker::{Aftermath, Availability, Gap, Situation, SituationKind, Stats},
     history::event_number,
     net::ProxyCost,
 };
@@ -69,13 +69,14 @@ pub fn recovery(outages: &Outages) -> String {
 
 /// Returns the situations that occurred, with their frequencies, and those that never occurred.
 pub fn coverage(situations: &[Situation]) -> (String, String) {
+    use SituationKind::{AcrossFault, Assertion, LeaderChangeUnderFault, Served};
     // There may be thousands of assertions. The verdict names some that were not reached, and the report lists all.
     let (seen, unseen): (Vec<_>, Vec<_>) = situations
         .iter()
-        .filter(|it| !it.name.starts_with(assertions::SITUATION))
+        .filter(|it| !matches!(it.kind(), Assertion { .. }))
         .partition(|situation| situation.count > 0);
     // There are many situations for each kind of fault. Those that occurred are listed only in the report.
-    let is_short = |situation: &&&Situation| !situation.name.contains(" under ") && !situation.name.contains(" edge ");
+    let is_short = |it: &&&Situation| !matches!(it.kind(), LeaderChangeUnderFault | Served { .. } | AcrossFault { .. });
     let seen = seen.iter().filter(is_short).map(|situation| format!("{} {}×", situation.name, count(situation.count)));
     let unseen = unseen.iter().map(|situation| crate::glossary::situation(&situation.name));
     let list = |items: Vec<String>| {

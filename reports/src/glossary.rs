@@ -1,7 +1,7 @@
 //! Explains the terms in a result that a new user cannot know.
 
 use crate::headline::Headline;
-use harness::checker::{CheckResult, Results, judge::ALLOWED};
+use harness::checker::{CheckResult, Results, SituationKind, judge::ALLOWED};
 
 /// The names of anomalies, as properties of violations and as counts.
 const ANOMALIES: [(&str, &str); 11] = [
@@ -48,9 +48,9 @@ fn is_form_of(name: &str, term: &str) -> bool {
 
 /// Returns the name of a situation as readers see it. The name in the results must stay as it is.
 pub fn situation(name: &str) -> String {
-    match name.strip_prefix("operation across the edge of a ") {
-        Some(nemesis) => format!("operation open as a fault of {nemesis} began or ended"),
-        None => name.to_owned(),
+    match SituationKind::named(name) {
+        SituationKind::AcrossFault { nemesis } => format!("operation open as a fault of {nemesis} began or ended"),
+        _ => name.to_owned(),
     }
 }
 

@@ -242,8 +242,8 @@ pub enum CrashKind {
 #[derive(Serialize, Deserialize)]
 pub struct PastCrash {
     pub signal: i32,
-    /// Such as `server died of SIGSEGV`.
-    pub words: String,
+    /// The name of its file.
+    pub program: String,
     pub age: Duration,
 }
 

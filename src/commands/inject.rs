@@ -23,7 +23,7 @@ pub fn run(options: &InjectOptions) -> Result<Exit, Failure> {
     for line in BufReader::new(control).lines() {
         let reply: Reply = serde_json::from_str(&line.map_err(Failure::machine)?).map_err(Failure::trouble)?;
         match reply.exit {
-            Some(Exit::BadInput) => return Err(Failure::bad_input(reply.text.trim_start_matches("error: "))),
+            Some(Exit::BadInput) => return Err(Failure::bad_input(reply.text)),
             Some(exit) => {
                 print(&reply.text);
                 return Ok(exit);

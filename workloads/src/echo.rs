@@ -1,7 +1,7 @@
 //! The echo workload: each request has to get its own text back. It shows whether a program speaks the protocol.
 
 use harness::{
-    checker::{Budget, CheckResult, Checker, Record, Violation, WitnessOperation},
+    checker::{Budget, CheckResult, Checker, Record, Violation, WitnessOperation, property::Property},
     client::DataType,
     generator::{Generator, Invocation, Next},
     history::{Operation, Outcome, ProcessId},
@@ -44,7 +44,7 @@ impl Checker for Echo {
             let Operation { process, input, output, .. } = operation;
             let shown = vec![WitnessOperation::of(operation, format!("echo {input} → {output}"))];
             let summary = format!("process {process} sent {input}, and got {output} back");
-            Violation::shown("Echo", (ECHO, "nil"), summary, Vec::new(), shown)
+            Violation::shown(Property::Echo.name(), (ECHO, "nil"), summary, Vec::new(), shown)
         };
         let (violations, count) = (answered().filter(|it| it.input != it.output).map(accuse), answered().count());
         CheckResult::of(violations.collect(), [("answers", count as u64)], || format!("all {count} texts came back"))

@@ -9,7 +9,7 @@ pub use crate::service::REACHED as GATE;
 pub use text::is_whole_object;
 
 use crate::{
-    CheckResult, Situation, Violation, Witness,
+    CheckResult, Situation, SituationKind, Violation, Witness,
     history::{Fault, Occurrences},
 };
 use line::{Kind, Line, clipped};
@@ -161,7 +161,7 @@ impl Assertions {
                 Kind::AlwaysOrUnreachable | Kind::Unreachable => return None,
             };
             Some(Situation {
-                name: format!("{SITUATION}{message}` ({word})"),
+                name: SituationKind::Assertion { message, kind: word }.name(),
                 summary: summary.to_owned(),
                 count: row.reached.values().map(|it| it.count).sum(),
             })
@@ -217,20 +217,27 @@ fn property(message: &str) -> String {
 
 /// Returns a sentence that names the assertions among these situations that never arose.
 pub fn gap<'a>(unreached: impl IntoIterator<Item = &'a str>) -> Option<String> {
-    let names = Vec::from_iter(unreached.into_iter().filter_map(|name| name.strip_prefix(SITUATION)));
-    let first = names[..names.len().min(NAMED_MAX)].join(", `");
-    let or_true = if names.iter().any(|name| name.ends_with("(sometimes)")) { ", or never true" } else { "" };
+    let (mut names, mut or_true) = (Vec::new(), "");
+    for name in unreached {
+        let SituationKind::Assertion { message, kind } = SituationKind::named(name) else { continue };
+        names.push(format!("`{message}` ({kind})"));
+        if kind == "sometimes" {
+            or_true = ", or never true";
+        }
+    }
+    let first = names[..names.len().min(NAMED_MAX)].join(", ");
     match names.len() {
         0 => None,
-        1 => Some(format!("an assertion was never reached{or_true}: `{first}")),
-        count @ ..=NAMED_MAX => Some(format!("{count} assertions were never reached{or_true}: `{first}")),
-        count => Some(format!("{count} assertions were never reached{or_true}, such as `{first}")),
+        1 => Some(format!("an assertion was never reached{or_true}: {first}")),
+        count @ ..=NAMED_MAX => Some(format!("{count} assertions were never reached{or_true}: {first}")),
+        count => Some(format!("{count} assertions were never reached{or_true}, such as {first}")),
     }
 }
 
 /// Returns why situations, each with whether it arose, fail the gate.
 pub fn missed_gate(situations: &[(&str, bool)]) -> Option<String> {
-    let has_none = !situations.iter().any(|(name, _)| name.starts_with(SITUATION));
+    let has_none =
+        !situations.iter().any(|(name, _)| matches!(SituationKind::named(name), SituationKind::Assertion { .. }));
     gap(situations.iter().filter(|(_, is_reached)| !is_reached).map(|(name, _)| *name))
         .or_else(|| has_none.then(|| "no program has reported an assertion that has to be reached".to_owned()))
 }

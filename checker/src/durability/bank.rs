@@ -6,6 +6,7 @@ use crate::{
     Budget, Record, Violation, WitnessOperation,
     access::key_text,
     history::{Invocation, Operation, Outcome},
+    property::Property,
     text::time,
 };
 use rustc_hash::FxHashSet;
@@ -13,7 +14,7 @@ use serde_json::Value;
 use std::{cell::Cell, collections::BTreeMap};
 
 /// The property that balances violate if more was moved than all transfers can have moved.
-const EXTRA: &str = "Extra Transfer";
+const EXTRA: &str = Property::ExtraTransfer.name();
 /// The share of the budget that the search for one read gets. Each round of final reads repeats it.
 const BUDGET_DIVISOR: u64 = 500;
 

@@ -13,6 +13,7 @@ use crate::{
     Budget, CheckResult, Checker, Record, Remark, Rounds, Violation,
     history::{EventIndex, Invocation, Operation},
     promise::Ending,
+    property::Property,
     remark::Survivor,
 };
 use std::{collections::BTreeSet, time::Duration};
@@ -124,7 +125,7 @@ impl<'a> Tally<'a> {
 
 impl Durability {
     pub const NAME: &str = "durability";
-    pub const PROPERTY: &str = "Lost Commit";
+    pub const PROPERTY: &str = Property::LostCommit.name();
 
     fn tally<'a>(&self, record: &'a Record, budget: Budget) -> Tally<'a> {
         let end = End {

@@ -12,7 +12,7 @@
 use crate::history::{EventIndex, Operation, Outcome};
 use crate::{
     Budget, CheckResult, Checker, Record, Violation, WitnessOperation, access::key_text, impossible::impossible_value,
-    text::time,
+    property::Property, text::time,
 };
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
@@ -253,12 +253,12 @@ fn wrong_total(read: &Read<'_>, total: i64, first: Option<&Read<'_>>) -> Violati
         "A transfer takes from one account what it gives to another.".to_owned(),
         format!("At {} process {} {}, which is {sum}.", ended(read), read.operation.process, read.text()),
     ];
-    accuse("Total", summary, explanation, first.into_iter().chain([read]))
+    accuse(Property::Total.name(), summary, explanation, first.into_iter().chain([read]))
 }
 
 fn overdrawn(read: &Read<'_>, account: &str, balance: i64) -> Violation {
     let summary = format!("process {} read {balance} as the balance of account {account}", read.operation.process);
-    accuse("No Overdraft", summary, vec!["No balance may be below zero.".to_owned()], [read].into_iter())
+    accuse(Property::NoOverdraft.name(), summary, vec!["No balance may be below zero.".to_owned()], [read].into_iter())
 }
 
 fn out_of_bounds(read: &Read<'_>, name: &str, account: &Account) -> Option<Violation> {

@@ -9,6 +9,7 @@ use crate::{
     history::{Invocation, Operation, Outcome},
     keyed::answer,
     promise::Ending,
+    property::Property,
     text::time,
     values::value_text,
 };
@@ -65,8 +66,8 @@ impl Broadcast {
     pub const MEDIAN: &str = "stable_ms_median";
     pub const MAX: &str = "stable_ms_max";
     /// The properties that an element violates if some nodes lack it in the end, and if a read has it twice.
-    pub const UNDELIVERED: &str = "Undelivered Element";
-    pub const DUPLICATED: &str = "Duplicated Element";
+    pub const UNDELIVERED: &str = Property::UndeliveredElement.name();
+    pub const DUPLICATED: &str = Property::DuplicatedElement.name();
 
     fn history<'a>(&self, record: &'a Record) -> Result<History<'a>, String> {
         let mut history = History::default();
@@ -180,7 +181,7 @@ fn missing(element: &str, [known, read]: [&Operation; 2], holders: usize, others
     ];
     explanation.extend((others > 0).then(|| format!("This read lacks {} elements in all.", others + 1)));
     let shown = vec![WitnessOperation::of(known, text), WitnessOperation::of(read, format!("read without {element}"))];
-    let property = if holders == 0 { "Lost Element" } else { Broadcast::UNDELIVERED };
+    let property = if holders == 0 { Property::LostElement.name() } else { Broadcast::UNDELIVERED };
     Violation::shown(property, ("set", "{}"), summary, explanation, shown)
 }
 

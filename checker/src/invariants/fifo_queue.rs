@@ -20,6 +20,7 @@ use crate::history::{EventIndex, Operation, Outcome};
 use crate::{
     Budget, CheckResult, Checker, Record, Violation, WitnessOperation,
     keyed::{answer, by_key},
+    property::Property,
     text::{labelled, named, time},
     values::{other_form, value_text, with_form},
 };
@@ -233,7 +234,7 @@ fn unexpected(
         |put| format!("The first to put {text} in is process {}, from {} on.", put.process, called_at(put)),
     );
     let explanation = vec![format!("Process {} had {text} at {}.", taken.process, over_at(taken)), first];
-    told("Unexpected Element", key, summary, explanation, put.into_iter().chain([taken]))
+    told(Property::UnexpectedElement, key, summary, explanation, put.into_iter().chain([taken]))
 }
 
 fn duplicated(key: &str, element: &Value, put: &[&Operation], taken: &[&Operation]) -> Violation {
@@ -245,7 +246,7 @@ fn duplicated(key: &str, element: &Value, put: &[&Operation], taken: &[&Operatio
         "It was put in {} at most.",
         if put.len() == 1 { "once".into() } else { format!("{} times", put.len()) }
     ));
-    told("Duplicated Element", key, summary, explanation, put.iter().chain(taken).copied())
+    told(Property::DuplicatedElement, key, summary, explanation, put.iter().chain(taken).copied())
 }
 
 fn out_of_order(key: &str, single: &Single<'_>, later: &Single<'_>) -> Violation {
@@ -269,7 +270,7 @@ fn out_of_order(key: &str, single: &Single<'_>, later: &Single<'_>) -> Violation
         },
     ];
     let operations = [Some(single.put), Some(later.put), later.taken, single.taken];
-    told("First In First Out", key, summary, explanation, operations.into_iter().flatten())
+    told(Property::FirstInFirstOut, key, summary, explanation, operations.into_iter().flatten())
 }
 
 fn lost(key: &str, single: &Single<'_>, found: &Operation, unknown: usize) -> Violation {
@@ -290,11 +291,11 @@ fn lost(key: &str, single: &Single<'_>, found: &Operation, unknown: usize) -> Vi
             "The {unknown} takes of unknown outcome that had been called by then can have had one element each, and as many others are missing."
         ));
     }
-    told("Lost Element", key, summary, explanation, [single.put, found].into_iter())
+    told(Property::LostElement, key, summary, explanation, [single.put, found].into_iter())
 }
 
 fn told<'a>(
-    property: &str,
+    property: Property,
     key: &str,
     summary: String,
     explanation: Vec<String>,
@@ -302,5 +303,5 @@ fn told<'a>(
 ) -> Violation {
     let mut operations: Vec<WitnessOperation> = operations.map(witness).collect();
     crate::sort::by_number(&mut operations, |operation| operation.index);
-    Violation::shown(property, (labelled(key, "queue"), "[]"), summary, explanation, operations)
+    Violation::shown(property.name(), (labelled(key, "queue"), "[]"), summary, explanation, operations)
 }

@@ -16,6 +16,7 @@ use crate::{
     impossible::impossible_value,
     keyed::{answer, by_key, keyed},
     promise::Ending,
+    property::Property,
     text::time,
     values::value_text,
 };
@@ -134,7 +135,7 @@ impl<'a> Queue<'a> {
         let mut proof = vec![WitnessOperation::of(submit, format!("submit {job}"))];
         proof.extend(last_take.map(|take| WitnessOperation::of(take, format!("take → {job}"))));
         proof.push(WitnessOperation::of(empty, "take → nothing".to_owned()));
-        Violation::listing("Lost Job", (&self.name, "[]"), summary, proof)
+        Violation::listing(Property::LostJob.name(), (&self.name, "[]"), summary, proof)
     }
 }
 

@@ -12,8 +12,8 @@
 
 use crate::history::{Operation, Outcome};
 use crate::{
-    Budget, CheckResult, Checker, Record, Violation, WitnessOperation, impossible::impossible_value, text::time,
-    values::value_text,
+    Budget, CheckResult, Checker, Record, Violation, WitnessOperation, impossible::impossible_value,
+    property::Property, text::time, values::value_text,
 };
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -170,7 +170,12 @@ fn accuse(one: &Read<'_>, other: &Read<'_>, writes: &BTreeMap<String, &Operation
         format!("Process {theirs} {}: so `{second}` was written before `{first}`.", other.text()),
         "Each key is written once at most, so that no later write can explain it.".to_owned(),
     ];
-    let violation =
-        Violation::shown("Long Fork", (&format!("{first}, {second}"), "nil"), summary, explanation, operations);
+    let violation = Violation::shown(
+        Property::LongFork.name(),
+        (&format!("{first}, {second}"), "nil"),
+        summary,
+        explanation,
+        operations,
+    );
     Some(Violation { time: one.operation.end_time.max(other.operation.end_time), ..violation })
 }

@@ -19,6 +19,7 @@ use crate::{
     Budget, CheckResult, Checker, Record, Verdict, Violation, WitnessOperation,
     impossible::impossible_value,
     keyed::{answer, by_key},
+    property::Property,
     text::{labelled, named, time},
     values::{as_list, other_form, value_text, with_form},
 };
@@ -191,7 +192,7 @@ fn lost(key: &str, element: &Value, known: &Operation, absent: &Operation, other
         WitnessOperation::of(operation, text)
     };
     Violation::shown(
-        "Lost Element",
+        Property::LostElement.name(),
         (labelled(key, "set"), "{}"),
         summary,
         explanation,
@@ -204,5 +205,5 @@ fn duplicated(key: &str, element: &Value, read: &Operation) -> Violation {
     let summary = format!("process {} read element {text} of {} twice", read.process, named(key, "set"));
     let explanation = vec!["A set has an element once.".to_owned()];
     let witness = vec![WitnessOperation::of(read, format!("read with {text} and {text}"))];
-    Violation::shown("Duplicated Element", (labelled(key, "set"), "{}"), summary, explanation, witness)
+    Violation::shown(Property::DuplicatedElement.name(), (labelled(key, "set"), "{}"), summary, explanation, witness)
 }

@@ -18,6 +18,7 @@ use crate::history::{EventIndex, ONLY_KEY, Operation, Outcome};
 use crate::{
     Budget, CheckResult, Checker, Record, Violation, WitnessOperation,
     keyed::{answer, key_of},
+    property::Property,
     text::{first_few, labelled, named, time},
     values::{other_form, value_text, with_form},
 };
@@ -242,7 +243,13 @@ fn unexpected(name: &str, key: &str, element: &Element<'_>, other: Option<&Value
     let explanation = vec![format!("Process {process} had {text} at {at}."), format!("No enqueue has {text}.")];
     let witness = |taken: &&Operation| WitnessOperation::of(taken, format!("{} → {text}", taken.f));
     let operations = element.taken.iter().take(NAMED_MAX).map(witness).collect();
-    Violation::shown("Unexpected Element", (labelled(key, "queue"), "[]"), summary, explanation, operations)
+    Violation::shown(
+        Property::UnexpectedElement.name(),
+        (labelled(key, "queue"), "[]"),
+        summary,
+        explanation,
+        operations,
+    )
 }
 
 /// `converted` is one of the elements, and the other form (text or number) in which it came out.
@@ -276,7 +283,7 @@ fn lost(
     let witness =
         |(element, put): &(&Value, &Operation)| WitnessOperation::of(put, format!("enqueue {}", value_text(element)));
     Violation::shown(
-        "Lost Element",
+        Property::LostElement.name(),
         (labelled(key, "queue"), "[]"),
         summary,
         explanation,

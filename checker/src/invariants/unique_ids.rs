@@ -3,7 +3,10 @@
 //! An operation of unknown outcome is ignored, because its client did not receive an id.
 
 use crate::history::{Operation, Outcome};
-use crate::{Budget, CheckResult, Checker, Record, Violation, WitnessOperation, text::time, values::value_text};
+use crate::{
+    Budget, CheckResult, Checker, Record, Violation, WitnessOperation, property::Property, text::time,
+    values::value_text,
+};
 use rustc_hash::FxHashMap;
 use serde_json::Value;
 
@@ -53,5 +56,5 @@ fn accuse(id: &Value, first: &Operation, second: &Operation) -> Violation {
     };
     let witness = |operation: &Operation| WitnessOperation::of(operation, format!("{} → {id}", operation.f));
     let operations = vec![witness(first), witness(second)];
-    Violation::shown("Unique Ids", ("ids", "nil"), summary, vec![told(first), told(second)], operations)
+    Violation::shown(Property::UniqueIds.name(), ("ids", "nil"), summary, vec![told(first), told(second)], operations)
 }

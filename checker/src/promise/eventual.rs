@@ -16,6 +16,7 @@ use crate::{
     history::{EventIndex, Invocation, Operation},
     keyed::by_key,
     objects::{CasRegister, Counter, ObjectKind, Set},
+    property::Property,
     remark::Survivor,
     values::value_text,
 };
@@ -113,7 +114,7 @@ fn shortfall<O: Replicated>(history: &ObjectHistory<'_, O>, reads: &[&Step<'_, O
         let summary = format!("the nodes do not agree on {} in the end: {first}, but {second}", history.name());
         let mut explanation = vec![history.told(one) + ".", history.told(other) + "."];
         explanation.push("Both are last answers, after all updates and after the time for recovery.".to_owned());
-        Some(history.accuse("Convergence", summary, explanation, &[one, other]))
+        Some(history.accuse(Property::Convergence.name(), summary, explanation, &[one, other]))
     })
 }
 

@@ -11,7 +11,9 @@
 use super::availability::{gaps, is_served, nanos, served_times};
 use super::majority::{NODES_MAX, Stretch, covered, healthy_stretches};
 use crate::history::Operation;
-use crate::{Budget, CheckResult, Checker, Record, Verdict, Violation, Witness, verdict::VIOLATIONS_MAX};
+use crate::{
+    Budget, CheckResult, Checker, Record, Verdict, Violation, Witness, property::Property, verdict::VIOLATIONS_MAX,
+};
 use std::time::Duration;
 
 pub const NAME: &str = "availability";
@@ -135,7 +137,7 @@ fn accuse(record: &Record, outage: &Outage, limit: u64) -> Violation {
         false => "as many of each role as the system needs".to_owned(),
     };
     Violation {
-        property: "Availability".into(),
+        property: Property::Availability.name().into(),
         summary: format!(
             "no operation succeeded from {from} to {to} ({length}), although {members} were alive and connected all that time"
         ),

@@ -1,7 +1,10 @@
 //! Counts the situations that a run has exercised. For example, a valid run in which the leader never changed says
 //! little about elections. The counts show what the verdict is based on, and what it does not cover.
 
-use super::survival::outlived;
+use super::{
+    SituationKind::{AcrossFault, LeaderChange, LeaderChangeUnderFault, Served},
+    survival::outlived,
+};
 use crate::Record;
 use crate::history::{
     Fault, Outcome,
@@ -66,8 +69,9 @@ fn protocol(record: &Record, situations: &mut Vec<Situation>) {
     let lost = candidates.iter().filter(|term| !leaders.contains_key(term)).count();
     let starts = count(|kind| matches!(kind, TraceEventKind::Start { .. }));
     let joint = count(|kind| matches!(kind, TraceEventKind::Configuration { outgoing, .. } if !outgoing.is_empty()));
-    add(situations, "leader changed", "a node became the leader after another leadership", leaders.len().max(1) - 1);
-    add(situations, "leader changed under a fault", "the same, while a fault was in force", during.count());
+    let changes = leaders.len().max(1) - 1;
+    add(situations, LeaderChange.name(), "a node became the leader after another leadership", changes);
+    add(situations, LeaderChangeUnderFault.name(), "the same, while a fault was in force", during.count());
     add(situations, "election without a winner", "a candidate's term ended without a leader", lost);
     add(
         situations,
@@ -125,13 +129,13 @@ fn clients(record: &Record, situations: &mut Vec<Situation>) {
                 *if ["read", "watch", "take"].contains(&operation.f.as_str()) { &mut reads } else { &mut writes } += 1;
             }
         }
-        let (start, begun) =
-            (format!("under {family}"), format!("began and ended while a {family} fault was in force"));
-        add(situations, format!("read served {start}"), format!("a read that succeeded {begun}"), reads);
-        add(situations, format!("write served {start}"), format!("a write that succeeded {begun}"), writes);
+        for (function, count) in [("read", reads), ("write", writes)] {
+            let summary = format!("a {function} that succeeded began and ended while a {family} fault was in force");
+            add(situations, Served { function, nemesis: family }.name(), summary, count);
+        }
         add(
             situations,
-            format!("operation across the edge of a {family}"),
+            AcrossFault { nemesis: family }.name(),
             format!("an operation was under way when a {family} fault began or was healed"),
             across,
         );

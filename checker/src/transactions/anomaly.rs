@@ -2,6 +2,7 @@
 //! (Kingsbury and Alvaro, VLDB 2020) use.
 
 use super::models::Model;
+use crate::property::Property;
 
 /// A phenomenon that some consistency models rule out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -67,6 +68,11 @@ pub enum Order {
 }
 
 impl Order {
+    /// Returns whether the anomaly with this name needs an order besides its dependencies.
+    pub(crate) fn is_in_name(name: &str) -> bool {
+        [Order::Process, Order::RealTime].iter().any(|order| name.ends_with(order.suffix()))
+    }
+
     fn suffix(self) -> &'static str {
         match self {
             Order::Plain => "",
@@ -79,26 +85,26 @@ impl Order {
 impl Anomaly {
     /// Returns the name that Elle uses, if Elle knows the anomaly.
     pub fn name(self) -> String {
-        let (name, order) = match self {
-            Anomaly::DuplicateElements => ("duplicate-elements", Order::Plain),
-            Anomaly::ReorderedAppends => ("reordered-appends", Order::Plain),
-            Anomaly::FracturedRead => ("fractured-read", Order::Plain),
-            Anomaly::NoOrder(_) => ("no-order", Order::Plain),
-            Anomaly::IncompatibleOrder => ("incompatible-order", Order::Plain),
-            Anomaly::CyclicVersions(order) => ("cyclic-versions", order),
-            Anomaly::GarbageRead => ("garbage-read", Order::Plain),
-            Anomaly::FutureRead => ("future-read", Order::Plain),
-            Anomaly::Internal | Anomaly::Unrepeatable => ("internal", Order::Plain),
-            Anomaly::AbortedRead => ("G1a", Order::Plain),
-            Anomaly::IntermediateRead => ("G1b", Order::Plain),
-            Anomaly::DirtyUpdate => ("dirty-update", Order::Plain),
-            Anomaly::LostUpdate => ("lost-update", Order::Plain),
-            Anomaly::Cycle(Class::G0, order) => ("G0", order),
-            Anomaly::Cycle(Class::G1c, order) => ("G1c", order),
-            Anomaly::Cycle(Class::GSingle, order) => ("G-single", order),
-            Anomaly::Cycle(Class::GNonadjacent, order) => ("G-nonadjacent", order),
-            Anomaly::Cycle(Class::G2Item, order) => ("G2-item", order),
+        let (property, order) = match self {
+            Anomaly::DuplicateElements => (Property::DuplicateElements, Order::Plain),
+            Anomaly::ReorderedAppends => (Property::ReorderedAppends, Order::Plain),
+            Anomaly::FracturedRead => (Property::FracturedRead, Order::Plain),
+            Anomaly::NoOrder(_) => (Property::NoOrder, Order::Plain),
+            Anomaly::IncompatibleOrder => (Property::IncompatibleOrder, Order::Plain),
+            Anomaly::CyclicVersions(order) => (Property::CyclicVersions, order),
+            Anomaly::GarbageRead => (Property::GarbageRead, Order::Plain),
+            Anomaly::FutureRead => (Property::FutureRead, Order::Plain),
+            Anomaly::Internal | Anomaly::Unrepeatable => (Property::Internal, Order::Plain),
+            Anomaly::AbortedRead => (Property::G1a, Order::Plain),
+            Anomaly::IntermediateRead => (Property::G1b, Order::Plain),
+            Anomaly::DirtyUpdate => (Property::DirtyUpdate, Order::Plain),
+            Anomaly::LostUpdate => (Property::LostUpdate, Order::Plain),
+            Anomaly::Cycle(Class::G0, order) => (Property::G0, order),
+            Anomaly::Cycle(Class::G1c, order) => (Property::G1c, order),
+            Anomaly::Cycle(Class::GSingle, order) => (Property::GSingle, order),
+            Anomaly::Cycle(Class::GNonadjacent, order) => (Property::GNonadjacent, order),
+            Anomaly::Cycle(Class::G2Item, order) => (Property::G2Item, order),
         };
-        format!("{name}{}", order.suffix())
+        format!("{}{}", property.name(), order.suffix())
     }
 }

@@ -1,12 +1,7 @@
 //! Tries the commands of a test in a short run without faults.
 
 use crate::{
-    exit::Exit,
-    runner,
-    store::RunDir,
-    system::System,
-    test::{Commands, Test},
-    workload::Workload,
+    checker::SituationKind, exit::Exit, runner, store::RunDir, system::System, test::Test, workload::Workload,
 };
 use std::sync::Arc;
 use tokio::sync::watch;
@@ -26,7 +21,7 @@ pub async fn try_all(
     let (results, _) =
         Box::pin(runner::run(test, system, workload, Vec::new(), &[], interrupt)).await.map_err(|it| it.to_string())?;
     let tried = results.coverage.iter().filter_map(|situation| {
-        let name = situation.name.strip_prefix(Commands::SITUATION)?.trim_end_matches('`');
+        let SituationKind::Command(name) = situation.kind() else { return None };
         Some(if situation.count > 0 { format!("{name} {}×", situation.count) } else { format!("{name} not tried") })
     });
     if Exit::of(&results) == Exit::Valid { Ok(Vec::from_iter(tried).join(", ")) } else { Err(results.reason) }

@@ -6,7 +6,7 @@ use crate::{
     cluster::end::NodeEnd,
     crash,
     mask::plain,
-    verdict::{End, Identity, Judged, Origin, Stall},
+    verdict::{End, Identity, Judged, Origin, Stall, deadlock_of_node},
 };
 
 /// The property that a node violates if it ends by itself.
@@ -28,8 +28,7 @@ pub(super) fn recorded(end: &NodeEnd, time: u64) -> End {
 fn origin(end: &NodeEnd) -> Origin {
     let Some(status) = end.status else {
         // Its last output says nothing about the deadlock.
-        let identity = Identity::Crash { message: "deadlock".to_owned(), frames: Vec::new(), status: String::new() };
-        return Origin { process: Some(end.pid), ..Origin::new(identity, Some(&end.node)) };
+        return Origin { process: Some(end.pid), ..Origin::new(deadlock_of_node(), Some(&end.node)) };
     };
     let status = crash::status_name(status);
     let output = Vec::from_iter(end.last_output.trim_end().lines().map(plain));

@@ -106,6 +106,10 @@ pub trait Observer: Send + Sync {
     /// Receives the virtual time of the next event, if the run is deterministic.
     fn set_time(&self, _now: Instant) {}
 
+    /// Learns, before [`RunEvent::Started`], whether the workload may go on after its time limit.
+    #[doc(hidden)]
+    fn set_open_ended(&self, _is_open: bool) {}
+
     /// Receives the state of the set-up, at least once in a real second.
     fn observe_setup(&self, _progress: &SetupProgress) {}
 }

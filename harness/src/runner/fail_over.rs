@@ -3,7 +3,7 @@
 
 use super::Clock;
 use crate::{
-    checker::{Record, Situation},
+    checker::{Record, Situation, SituationKind},
     cluster::Cluster,
     history::{Effect, Fault},
     nemesis::Family,
@@ -13,7 +13,6 @@ use crate::{
 use std::time::Duration;
 
 /// The name of the situation that counts the failovers.
-const CHANGED: &str = "leader changed";
 
 /// The leaders that the nodes have reported, each with the time in ns at which it was first seen. Those from before the
 /// workload have the time 0.
@@ -46,11 +45,11 @@ impl Leaders {
     pub fn situations(&self, faults: &[Fault]) -> [Situation; 2] {
         let under_fault = self.changes().filter(|time| faults.iter().any(|fault| is_in_force(fault, *time)));
         [
-            (CHANGED, "another node reported that it leads", self.changes().count()),
-            ("leader changed under a fault", "the same, while a fault was in force", under_fault.count()),
+            (SituationKind::LeaderChange, "another node reported that it leads", self.changes().count()),
+            (SituationKind::LeaderChangeUnderFault, "the same, while a fault was in force", under_fault.count()),
         ]
-        .map(|(name, summary, count)| Situation {
-            name: name.to_owned(),
+        .map(|(kind, summary, count)| Situation {
+            name: kind.name(),
             summary: summary.to_owned(),
             count: count as u64,
         })
@@ -83,7 +82,7 @@ pub(super) fn missing(
     are_scheduled: bool,
 ) -> Option<Missing> {
     let is_asked_for = test.can_hit_leader() && Family::all_of(test).any(Family::fails_over);
-    if !is_asked_for || coverage.iter().any(|situation| situation.name == CHANGED && situation.count > 0) {
+    if !is_asked_for || coverage.iter().any(|it| it.kind() == SituationKind::LeaderChange && it.count > 0) {
         return None;
     }
     let option = match test.pacing {

@@ -4,7 +4,7 @@ use crate::{
     client::{Answer, Client, ClientSpec, DataType, Endpoint, ReadConsistency, resp::StandardMapping},
     future::join_all,
     history::{Invocation, Outcome},
-    outcome::CallError,
+    outcome::TIMEOUT,
     system::System,
 };
 use serde_json::{Value, json};
@@ -115,7 +115,7 @@ async fn serves(client: &mut dyn Client, operations: &[Invocation], timeout: Dur
             Outcome::Ok => "a read does not return what was written".to_owned(),
             _ => completion.error.unwrap_or_default(),
         };
-        let has_timed_out = error.starts_with(&CallError::Timeout.to_string());
+        let has_timed_out = error.starts_with(TIMEOUT);
         return Err(NotServed {
             sentence: format!("{node}: {error}"),
             outcome: Some(completion.outcome),

@@ -27,7 +27,7 @@ use crate::{
     points::Recorder,
     store::RunDir,
     system::{LogRules, System},
-    test::{KeepData, NetworkKind, Test},
+    test::{KeepData, NetworkKind, Pacing, Test},
     verdict::{Evidence, Harm, Trouble},
     workload::Workload,
     world::WorldError,
@@ -71,6 +71,7 @@ pub async fn run(
     // Only the list of runs needs this, and some network file systems have no locks.
     let _in_progress = run.mark_in_progress();
     preparation::save_inputs(&test, &plan, &run, &watchers)?;
+    observers.iter().for_each(|observer| observer.set_open_ended(test.pacing == Some(Pacing::Open)));
     watchers.tell(&RunEvent::Started {
         summary: summary(&test),
         seed: test.seed,

@@ -5,7 +5,7 @@ mod stalls;
 
 use super::Clock;
 use crate::{
-    checker::{Broadcast, CheckResult, LIMITS, Record, Verdict, Violation, Witness},
+    checker::{Broadcast, CheckResult, LIMITS, Record, Verdict, Violation, Witness, property::Property},
     history::{MISMATCH, Operation, Outcome},
     net::{Mistake, Traffic},
     span::Span,
@@ -137,7 +137,11 @@ fn figures(
         let (served, excused) = (share(&is_served), share(&|it| is_served(it) || stalls.explain(it)));
         let [percent, needed] = [served, least].map(|share| (share * 1e5).floor() / 1e3);
         let sentence = format!("{percent} % of the operations succeeded (limit: {needed} %)");
-        figures.push(Figure { name: "Availability", sentence, verdict: verdict(served >= least, excused >= least) });
+        figures.push(Figure {
+            name: Property::Availability.name(),
+            sentence,
+            verdict: verdict(served >= least, excused >= least),
+        });
     }
     // While the machine is busy, clients do less, and the timers of the nodes go on.
     let lost = stalls.share(record.workload_end);

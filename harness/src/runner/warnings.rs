@@ -3,7 +3,7 @@
 use super::{actors::kind_of, facts::Facts};
 use crate::{
     checker,
-    checker::{Aftermath, AvailabilityRule, CheckResult, Checker, Record, SURVIVAL, Situation, Stats},
+    checker::{Aftermath, AvailabilityRule, CheckResult, Checker, Record, Situation, SituationKind, Stats},
     history::{MISMATCH, Operation, Outcome},
     nemesis,
     outcome::CallError,
@@ -83,7 +83,7 @@ pub(super) fn stopped(standstills: &[(u64, u64)]) -> Option<String> {
 /// Returns a warning if no value from before a fault was read after it. In that case, lost data would not have been
 /// noticed.
 pub(super) fn forgetful(coverage: &[Situation]) -> Option<String> {
-    let survival = coverage.iter().find(|situation| situation.name == SURVIVAL)?;
+    let survival = coverage.iter().find(|situation| situation.kind() == SituationKind::Survival)?;
     (survival.count == 0).then(|| {
         "after the faults, clients read no value from before them, so that lost data would not have been noticed"
             .to_owned()
@@ -154,7 +154,7 @@ mod tests {
 
     #[test]
     fn where_no_value_outlived_a_fault_it_is_said() {
-        let survival = |count| Situation { name: SURVIVAL.to_owned(), summary: String::new(), count };
+        let survival = |count| Situation { name: SituationKind::Survival.name(), summary: String::new(), count };
         assert!(forgetful(&[survival(0)]).is_some_and(|said| said.contains("lost data would not")));
         assert_eq!(forgetful(&[survival(1)]), None);
         assert_eq!(forgetful(&[]), None, "there were no faults");

@@ -11,7 +11,7 @@ use crate::{
     runner::{self, Observer, RunEvent},
     store::{RunDir, read_json, save_json},
     system::LogRules,
-    test::Test,
+    test::{Pacing, Test},
     timeline::Request,
     verdict::{Evidence, Harm, Trouble, TroubleKind},
 };
@@ -219,6 +219,7 @@ impl Simulated {
             if self.test.is_cued() {
                 (*summary, *time_limit) = (runner::summary(&self.test), Duration::from_millis(self.test.time_limit_ms));
             }
+            observers.iter().for_each(|observer| observer.set_open_ended(self.test.pacing == Some(Pacing::Open)));
             self.inside = Some(std::mem::replace(directory, self.run.path().to_owned()));
             if let Some(Err(error)) = self.test.replay_of.is_none().then(|| self.run.link_latest()) {
                 self.pass_on(RunEvent::Warning(format!("no link to the latest run was made: {error}")), observers);

@@ -54,7 +54,7 @@ impl Commands {
     #[doc(hidden)]
     pub const PROPERTY: &str = "Success of ";
     /// The beginning of the name of each situation that counts the successes of a command.
-    pub const SITUATION: &str = "command `";
+    pub const SITUATION: &str = crate::checker::SituationKind::COMMAND;
 
     pub fn of(&self, kinds: &[CommandKind]) -> Vec<&str> {
         self.names.iter().map(String::as_str).filter(|name| CommandKind::is(name, kinds)).collect()

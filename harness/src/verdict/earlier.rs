@@ -71,8 +71,20 @@ impl Identity {
     }
 }
 
-/// Returns the kind of a violation as the accept files of earlier versions name it.
-pub(crate) fn kind_in_words(symptom: &Symptom, summary: &str, explanation: &[String]) -> String {
+impl Evidence {
+    /// Returns the kind of an accusation as the accept files of earlier versions name it.
+    pub fn kind_in_words(&self, accusation: &Accusation, explanation: &[String]) -> String {
+        let Accusation { summary, origin, .. } = accusation;
+        let status = match self.ends.iter().rfind(|end| end.command.is_none() && Some(end.process) == origin.process) {
+            Some(_) if origin.status.is_none() => "its threads are in a deadlock",
+            Some(end) => &end.status,
+            None => summary.split_once(": ").map_or(summary.as_str(), |(_, status)| status),
+        };
+        kind_in_words(&accusation.symptom(), summary, status, explanation)
+    }
+}
+
+fn kind_in_words(symptom: &Symptom, summary: &str, status: &str, explanation: &[String]) -> String {
     let masked = |line: &str| String::from_iter(pattern::masked(line.trim(), "#").chars().take(MESSAGE_MAX));
     match symptom.checker.as_str() {
         PROCESSES => {
@@ -80,7 +92,6 @@ pub(crate) fn kind_in_words(symptom: &Symptom, summary: &str, explanation: &[Str
             // Java and Python name an exception.
             let is_exception = |line: &&String| ["Exception: ", "Error: "].iter().any(|end| line.contains(end));
             let message = message.or_else(|| explanation.iter().rfind(is_exception));
-            let status = summary.split_once(": ").map_or(summary, |(_, status)| status);
             format!("crash ({})", message.map_or(status.to_owned(), |message| masked(message)))
         }
         LOGS => format!("forbidden line ({})", masked(explanation.get(1).map_or(summary, String::as_str))),
@@ -99,9 +110,7 @@ mod tests {
     #[test]
     fn two_crashes_are_of_one_kind_if_they_differ_only_in_numbers() {
         let symptom = Symptom { checker: PROCESSES.to_owned(), property: "Process Liveness".to_owned() };
-        let of = |line: &str| {
-            kind_in_words(&symptom, "node n2 ended by itself: exit status: 2", &["its output:".into(), line.into()])
-        };
+        let of = |line: &str| kind_in_words(&symptom, "", "exit status: 2", &["its output:".into(), line.into()]);
         let first = of("panic: tocommit(45) is out of range at 0xc0004f, member 8e9e05c5");
         assert_eq!(first, "crash (panic: tocommit(#) is out of range at #, member #)");
         assert_eq!(first, of("panic: tocommit(7) is out of range at 0x1, member 11ab"));

@@ -1,6 +1,6 @@
 //! The record of a program that has failed, and the one decision whether that is excused.
 
-use super::{Accusation, Evidence, Gap, Identity, Manner, Origin, PROCESSES, Rule, Stall, Topic};
+use super::{Accusation, CommandFailure, Evidence, Gap, Manner, Origin, PROCESSES, Rule, Stall, Topic};
 use crate::{
     checker::{Results, Verdict},
     history::Outcome,
@@ -52,9 +52,16 @@ pub struct EndFacts {
 /// A test of a command that has failed with an error that is not expected.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct FailedTest {
-    pub name: String,
+    /// `None` for an error outside of the tests.
+    pub name: Option<String>,
     pub error: String,
     pub lines: Vec<String>,
+}
+
+impl FailedTest {
+    pub fn sentence(&self) -> String {
+        format!("{}: {}", self.name.as_deref().unwrap_or("an unexpected error"), self.error)
+    }
 }
 
 impl EndFacts {
@@ -144,7 +151,7 @@ impl Evidence {
             status.clone_from(&end.status);
         }
         let summary = format!("{command} hangs after the faults, and ends in a run without any: {status}");
-        let identity = Identity::Command { command: command.to_owned(), message: "hang".to_owned() };
+        let identity = CommandFailure::Hang.identity(command);
         self.accusations.push(Accusation { origin: Origin::new(identity, None), ..Accusation::not_recovered(summary) });
         if let Some(result) = results.checkers.get_mut(Commands::NAME) {
             result.counts.remove(&count_name(Rule::Endless));

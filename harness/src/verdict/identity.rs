@@ -1,24 +1,21 @@
 //! Tells violations apart: those of one bug have one identity in all runs, and those of two bugs have two.
 
-mod answer;
+pub(super) mod notation;
 
 use super::{LOGS, OWN_CHECK};
 use crate::{
-    checker::{Violation, assertions, judge::is_gate, objects::WrongAnswer, raft_messages, raft_safety},
+    checker::{
+        Violation, assertions, judge::is_gate, objects::WrongAnswer, property::Property, raft_messages, raft_safety,
+    },
     crash::{self, Report},
     mask::masked,
     pattern::matches,
     symptom::RECOVERY,
 };
+use notation::{CommandFailure, SIGNAL, STATEMENT, is_short_form};
 use serde::{Deserialize, Serialize};
-use std::{collections::BTreeSet, fmt};
+use std::collections::BTreeSet;
 
-/// The word between a bare message and its first frame.
-const PLACE: &str = " in ";
-/// The beginnings of the details that follow a message in brackets, and tell two failures with that message apart.
-const STATEMENT: &str = "assert ";
-const SIGNAL: &str = "SIG";
-const LINE_BEFORE: &str = "after ";
 /// Parts of the messages that runtimes make for a mistake in any function.
 const OF_RUNTIMES: [&str; 21] = [
     "runtime error",
@@ -101,9 +98,9 @@ impl Identity {
             LOGS | OWN_CHECK | assertions::NAME | raft_messages::NAME => property(),
             raft_safety::NAME => Identity::BrokenRaft,
             "elections" => Identity::Elections,
-            _ if checker == RECOVERY || violation.property == "Availability" => Identity::Outage,
+            _ if checker == RECOVERY || violation.is_of(Property::Availability) => Identity::Outage,
             _ if is_gate(checker) => property(),
-            _ => answer::class(checker, violation).map_or_else(property, |class| Identity::WrongAnswer { class }),
+            _ => violation.class(checker).map_or_else(property, |class| Identity::WrongAnswer { class }),
         }
     }
 
@@ -118,22 +115,25 @@ impl Identity {
     }
 
     pub(crate) fn of_command(name: &str, status: &str, output: &[String]) -> Identity {
-        let message = match Identity::of_end(status, output) {
+        let failure = match Identity::of_end(status, output) {
             Identity::Crash { message, .. } if message.contains(FAILED_CHILD) => {
-                before_report(output).unwrap_or(message)
+                CommandFailure::Message(before_report(output).unwrap_or(message))
             }
             Identity::Crash { message, frames, .. } if !frames.is_empty() && needs_place(&message) => {
-                with_detail(format!("{message}{PLACE}{}", frames[0]), bare_assertion(&message, output))
+                let assertion = bare_assertion(&message, output);
+                CommandFailure::InFunction { message, frame: frames[0].clone(), assertion }
             }
             Identity::Crash { message, .. } if !message.is_empty() => with_line_before(message, output),
             _ => match crash::spoken(output).next_back() {
                 // The last line before a signal seldom tells of the failure.
-                Some(line) if status.starts_with(SIGNAL) => with_detail(masked(line), Some(status)),
+                Some(line) if status.starts_with(SIGNAL) => {
+                    CommandFailure::Signal { message: masked(line), signal: status }
+                }
                 Some(line) => with_line_before(masked(line), output),
-                None => status.to_owned(),
+                None => CommandFailure::Message(status.to_owned()),
             },
         };
-        Identity::Command { command: name.to_owned(), message }
+        failure.identity(name)
     }
 
     fn of_report(report: Report) -> Identity {
@@ -166,12 +166,11 @@ impl Identity {
             (ForbiddenLine { line: pattern }, ForbiddenLine { line: text })
             | (OwnCheck { message: pattern }, OwnCheck { message: text }) => says(pattern, text),
             (Identity::Command { command, message }, Identity::Command { command: failed, message: said }) => {
-                // Accept files of earlier versions have bare messages without their place or their detail.
-                let is_bare = needs_place(message)
-                    && said.strip_prefix(message).is_some_and(|it| it.starts_with(PLACE))
-                    || without_detail(said).is_some_and(|start| says(message, start));
-                let is_same_command = matches(command, failed);
-                says(message, said) && (is_same_command || is_telling(message)) || is_bare && is_same_command
+                if matches(command, failed) {
+                    says(message, said) || is_short_form(message, said)
+                } else {
+                    says(message, said) && is_telling(message)
+                }
             }
             (Property { checker, property }, Property { checker: finder, property: violated }) => {
                 matches(checker, finder) && matches(property, violated)
@@ -229,23 +228,13 @@ fn needs_place(message: &str) -> bool {
 }
 
 /// A script may end all its failures with one line, such as `check FAILED`. The line before that then tells them apart.
-fn with_line_before(message: String, output: &[String]) -> String {
+fn with_line_before(message: String, output: &[String]) -> CommandFailure<'static> {
     let mut lines = crash::spoken(output).rev().map(|line| masked(line));
     let says_nothing = own_words(&message) == 0 && lines.next().is_some_and(|last| last == message);
-    let before = lines.next().filter(|line| says_nothing && is_telling(line));
-    with_detail(message, before.map(|line| format!("{LINE_BEFORE}{line}")).as_deref())
-}
-
-fn with_detail(message: String, detail: Option<&str>) -> String {
-    match detail {
-        Some(detail) => format!("{message} [{}]", detail.replace('*', "")),
-        None => message,
+    match lines.next() {
+        Some(line) if says_nothing && is_telling(&line) => CommandFailure::AfterLine { message, line },
+        _ => CommandFailure::Message(message),
     }
-}
-
-fn without_detail(message: &str) -> Option<&str> {
-    let message = message.strip_suffix(']')?;
-    [STATEMENT, SIGNAL, LINE_BEFORE].iter().find_map(|start| Some(message.split_once(&format!(" [{start}"))?.0))
 }
 
 /// Returns the source of the statement with which Python has failed, if that is an assertion without a message.
@@ -263,30 +252,6 @@ fn before_report(output: &[String]) -> Option<String> {
 /// Returns whether a stored text stands for this one. An earlier version may have masked fewer of its words.
 fn says(stored: &str, text: &str) -> bool {
     matches(stored, text) || !stored.contains('*') && masked(&stored.replace('#', "0")) == text
-}
-
-/// Formats it for people, as `crash (KeyError: 'term' in apply)` or `wrong answers (stale)`.
-impl fmt::Display for Identity {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Identity::Crash { message, frames, status } => match (frames.first(), status.parse::<i32>()) {
-                (Some(frame), _) => write!(f, "crash ({message} in {frame})"),
-                _ if !message.is_empty() => write!(f, "crash ({message})"),
-                (None, Ok(code)) => write!(f, "crash (exit status: {code})"),
-                (None, Err(_)) => write!(f, "crash ({status})"),
-            },
-            Identity::Command { command, message } => write!(f, "failed command ({command}: {message})"),
-            Identity::ForbiddenLine { line } => write!(f, "forbidden line ({line})"),
-            Identity::OwnCheck { message } if message.is_empty() => f.write_str("failed own check"),
-            Identity::OwnCheck { message } => write!(f, "failed own check ({message})"),
-            Identity::WrongAnswer { class: WrongAnswer::Missed } => f.write_str("wrong answers (lost or stale)"),
-            Identity::WrongAnswer { class } => write!(f, "wrong answers ({})", class.name()),
-            Identity::BrokenRaft => f.write_str("broken rules of Raft"),
-            Identity::Elections => f.write_str("too many elections"),
-            Identity::Outage => f.write_str("outage"),
-            Identity::Property { checker, property } => write!(f, "violation ({checker}: {property})"),
-        }
-    }
 }
 
 #[cfg(test)]

@@ -27,11 +27,13 @@ mod trouble;
 
 pub(crate) use accusation::Judged;
 pub use accusation::{Accusation, Origin};
-pub(crate) use earlier::kind_in_words;
 pub use end::{End, EndFacts};
 pub(crate) use end::{FailedTest, has_outcome, summary_of_commands};
 pub use gap::{Gap, GapKind, Weight};
-pub use identity::Identity;
+pub use identity::{
+    Identity,
+    notation::{CommandFailure, deadlock_of_node, line_of_crashed_child},
+};
 pub use judge::{Judgement, judge};
 pub use manner::{Manner, Stall};
 pub use reason::Reason;

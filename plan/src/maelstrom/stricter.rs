@@ -4,7 +4,7 @@ use super::models::Demand;
 use harness::{
     checker::{
         Broadcast, Budget, Checker as _, IMPOSSIBLE_VALUE, Linearizability, MessageLog, Record, Results, Verdict,
-        WriteCycles, promise::Eventual, transactions::models::Model,
+        WriteCycles, promise::Eventual, property::Property, transactions::models::Model,
     },
     exit::Exit,
     history::{MISMATCH, Operation, Outcome},
@@ -19,11 +19,11 @@ const ALWAYS: [(&str, &str, &str); 11] = [
     (Broadcast::NAME, Broadcast::DUPLICATED, "it allows a read to have an element twice"),
     (Broadcast::NAME, IMPOSSIBLE_VALUE, "it allows elements that no client has added"),
     (Eventual::NAME, IMPOSSIBLE_VALUE, "it looks only at the final reads, and lets an addition count after any error"),
-    (Eventual::NAME, "Convergence", "it does not compare the nodes"),
+    (Eventual::NAME, Property::Convergence.name(), "it does not compare the nodes"),
     (MessageLog::NAME, MessageLog::COMMITTED, "it never looks at committed offsets"),
     (MessageLog::NAME, IMPOSSIBLE_VALUE, "it allows messages that no client has sent"),
-    (MessageLog::NAME, "Skipped Message", FIRST_OFFSET),
-    (MessageLog::NAME, "Order of Offsets", FIRST_OFFSET),
+    (MessageLog::NAME, Property::SkippedMessage.name(), FIRST_OFFSET),
+    (MessageLog::NAME, Property::OrderOfOffsets.name(), FIRST_OFFSET),
     (WriteCycles::NAME, WriteCycles::PROPERTY, "it finds no write cycles in registers"),
     ("protocol", "Protocol", "it goes on after a wrong line, and fails the node only if too few requests succeed"),
 ];
@@ -73,22 +73,22 @@ impl Run<'_> {
             return Some(reason);
         }
         let has_failed_addition = || (self.operations)().iter().any(|it| it.f == "add" && it.outcome == Outcome::Fail);
-        match (checker, property) {
+        match (checker, Property::named(property)) {
             ("linearizability", _) => (!self.fails_without_refusals())
                 .then_some("it ignores a `cas` with the error 20 or 22, and a read that finds no value"),
-            ("limits", "Availability") => (self.operations)()
+            ("limits", Some(Property::Availability)) => (self.operations)()
                 .iter()
                 .any(|it| {
                     it.f == "txn"
                         && it.error.as_deref().is_some_and(|error| error.contains(harness::outcome::UNEXPECTED))
                 })
                 .then_some("it accepts a transaction that comes back with other steps"),
-            ("transactions", anomaly) => self.reason_for_anomaly(anomaly),
+            ("transactions", _) => self.reason_for_anomaly(property),
             (Broadcast::NAME | Eventual::NAME, _) if self.test.concurrency < self.test.nodes => {
                 Some("it makes no final read at a node without a client")
             }
             (Eventual::NAME, _) => has_failed_addition().then_some("it allows an addition to count after any error"),
-            (MessageLog::NAME, "Lost Message") => {
+            (MessageLog::NAME, Some(Property::LostMessage)) => {
                 self.was_each_message_polled().then_some("it is content if any poll has shown a message, however early")
             }
             _ => None,
@@ -132,9 +132,9 @@ impl Run<'_> {
         };
         logs.any(|(key, all)| {
             let all = all.as_array().map_or(&[][..], Vec::as_slice);
-            match property {
-                IMPOSSIBLE_VALUE => all.iter().any(|it| is_refused(key, &it[1])),
-                "Order of Offsets" => all.windows(2).any(|pair| pair[0][0].as_i64() >= pair[1][0].as_i64()),
+            match Property::named(property) {
+                Some(Property::ImpossibleValue) => all.iter().any(|it| is_refused(key, &it[1])),
+                Some(Property::OrderOfOffsets) => all.windows(2).any(|pair| pair[0][0].as_i64() >= pair[1][0].as_i64()),
                 _ => false,
             }
         })

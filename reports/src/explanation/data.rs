@@ -2,7 +2,7 @@
 
 use crate::text::plain;
 use harness::{
-    checker::{Violation, Witness},
+    checker::{Violation, Witness, property::Property},
     history::{Operation, Outcome},
 };
 use serde_json::Value;
@@ -106,7 +106,7 @@ pub fn is_about(violation: &Violation, key: &Value) -> bool {
 
 /// Returns whether a violation says that the final reads lack something.
 pub fn is_final(violation: &Violation) -> bool {
-    ["Lost ", "Undelivered "].iter().any(|word| violation.property.starts_with(word))
+    violation.is_loss() || violation.is_of(Property::UndeliveredElement) || violation.is_of(Property::UndeliveredChange)
 }
 
 /// Returns whether a value is a word of a text.

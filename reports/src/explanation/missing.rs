@@ -84,7 +84,7 @@ pub fn find<'a>(
         // A queue may have lost a job, or only skipped it, and no answer shows when.
         return None;
     }
-    let is_loss = violation.property.starts_with("Lost ");
+    let is_loss = violation.is_loss();
     let mut unjudged = None;
     for known in earlier.into_iter().take(CANDIDATES_MAX) {
         let mut subjects = read.map(|read| Subject::all(records, known, read)).unwrap_or_default();
@@ -193,8 +193,7 @@ impl<'a> Subject<'a> {
         last: &'a WitnessOperation,
     ) -> Option<Missing<'a>> {
         let (known, mut missed) = (Answer::of(records, known)?, Answer::of(records, last)?);
-        let (is_loss, without) =
-            (violation.property.starts_with("Lost "), format!("read without {}", plain(self.item.value)));
+        let (is_loss, without) = (violation.is_loss(), format!("read without {}", plain(self.item.value)));
         if self.item.kind == Kind::Element && records.operation(last).is_some_and(|it| it.f == "read") {
             missed.text.clone_from(&without);
         }

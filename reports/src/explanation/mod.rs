@@ -49,6 +49,7 @@ pub use text::{CauseRow, describe, describe_fault, needless, no_faults};
 pub use violation::{ExplainedViolation, moments};
 
 use crate::{ReportError, headline::Headline, run::Run, text::at, verdict::reason_of};
+use harness::checker::property::Property;
 use harness::{
     shell::quote,
     {
@@ -66,7 +67,7 @@ use serde::Serialize;
 use std::collections::BTreeMap;
 
 /// The property that an outage violates.
-const AVAILABILITY: &str = "Availability";
+const AVAILABILITY: &str = Property::Availability.name();
 /// A replay stops so long before the end of a node is noticed, in ns, so that gdb still finds its process.
 const BEFORE_CRASH: u64 = 1_000_000;
 

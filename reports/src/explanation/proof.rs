@@ -6,7 +6,7 @@ use crate::{
     run::Run,
     text::{count, listed},
 };
-use harness::checker::Results;
+use harness::checker::{Results, SituationKind};
 use serde::Serialize;
 use std::collections::BTreeMap;
 
@@ -30,9 +30,9 @@ impl Proof {
         let mut served: BTreeMap<&str, (Vec<String>, u64)> = BTreeMap::new();
         let mut missing = Vec::new();
         for situation in &results.coverage {
-            if let Some((what, nemesis)) = situation.name.split_once(" served under ") {
+            if let SituationKind::Served { function, nemesis } = situation.kind() {
                 let (counts, sum) = served.entry(nemesis).or_default();
-                counts.push(format!("{} {what}s", count(situation.count)));
+                counts.push(format!("{} {function}s", count(situation.count)));
                 *sum += situation.count;
             } else if situation.count == 0 {
                 missing.push(crate::glossary::situation(&situation.name));

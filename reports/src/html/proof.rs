@@ -2,7 +2,7 @@
 //! did not occur, and what has changed since the last valid run of the same plan.
 
 use crate::{previous::Previous, run::Run, text::count};
-use harness::checker::{Results, Situation};
+use harness::checker::{Results, Situation, SituationKind};
 use maud::{Markup, html};
 use std::collections::BTreeMap;
 
@@ -50,8 +50,8 @@ pub fn section(run: &Run) -> Markup {
 fn served(results: &Results) -> Markup {
     let mut kinds: BTreeMap<&str, BTreeMap<&str, u64>> = BTreeMap::new();
     for situation in &results.coverage {
-        if let Some((what, kind)) = situation.name.split_once(" served under ") {
-            kinds.entry(kind).or_default().insert(what, situation.count);
+        if let SituationKind::Served { function, nemesis } = situation.kind() {
+            kinds.entry(nemesis).or_default().insert(function, situation.count);
         }
     }
     let number = |counts: &BTreeMap<&str, u64>, what: &str| match counts.get(what) {

@@ -6,10 +6,7 @@ use crate::{
     guest::{CrashKind, PastCrash},
     linux::Tid,
 };
-use nix::{
-    libc::{SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV},
-    sys::signal::Signal,
-};
+use nix::libc::{SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV};
 use std::{collections::BTreeMap, fs, path::PathBuf, time::Duration};
 
 const SIGNALS: [i32; 5] = [SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGABRT];
@@ -30,9 +27,8 @@ struct Crash {
 impl Kernel {
     pub fn last_crash(&self, root: Tid, kind: CrashKind) -> Option<PastCrash> {
         let (time, Crash { signal, program }) = self.crashes.ends.get(&(root, kind))?;
-        let name = program.file_name().unwrap_or_default().display();
-        let words = format!("{name} died of {}", Signal::try_from(*signal).ok()?);
-        Some(PastCrash { signal: *signal, words, age: Duration::from_nanos((self.now - time).cast_unsigned()) })
+        let program = program.file_name().unwrap_or_default().display().to_string();
+        Some(PastCrash { signal: *signal, program, age: Duration::from_nanos((self.now - time).cast_unsigned()) })
     }
 
     /// Notes a signal that the current thread is about to get.

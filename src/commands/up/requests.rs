@@ -75,7 +75,8 @@ impl Requests {
             tokio::spawn(async move {
                 let mut replies = requests.carry_out(line).await;
                 while let Some(reply) = replies.recv().await {
-                    print(&reply.text);
+                    let label = if reply.exit == Some(Exit::BadInput) { "error: " } else { "" };
+                    print(&format!("{label}{}", reply.text));
                 }
             });
         }
@@ -112,7 +113,7 @@ impl Requests {
             "heal" => (self.heal().await, Exit::Valid),
             words => match self.inject(words, &replies) {
                 Ok(()) => return received,
-                Err(error) => (format!("error: {error}"), Exit::BadInput),
+                Err(error) => (error, Exit::BadInput),
             },
         };
         // The program that sent the request may have ended.

@@ -15,13 +15,15 @@
 
 use super::{ACQUIRE, APPEND, DRAW, READ, RELEASE, token};
 use harness::{
-    checker::{Budget, CheckResult, Checker, Record, Violation, Witness, WitnessOperation, WitnessOrder},
+    checker::{
+        Budget, CheckResult, Checker, Record, Violation, Witness, WitnessOperation, WitnessOrder, property::Property,
+    },
     history::{Operation, Outcome},
 };
 use std::collections::BTreeMap;
 
 /// The property that tokens increase from one draw to the next.
-const TOKENS_GROW: &str = "Fencing Tokens Grow";
+const TOKENS_GROW: &str = Property::FencingTokensGrow.name();
 
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Fencing;
@@ -66,7 +68,7 @@ fn of_lock(key: &str, operations: &[&Operation]) -> Vec<Violation> {
     let mut violations = Vec::new();
     violations.extend(older_after_newer(&draws).map(|pair| accuse_pair(key, TOKENS_GROW, pair)));
     violations.extend(same_token(&draws).into_iter().map(|pair| accuse_same_token(key, pair)));
-    violations.extend(older_after_newer(&writes).map(|pair| accuse_pair(key, "Fenced Writes", pair)));
+    violations.extend(older_after_newer(&writes).map(|pair| accuse_pair(key, Property::FencedWrites.name(), pair)));
     violations.extend(done(READ).filter_map(|read| out_of_order(key, read, operations)));
     // The acquisition through which each process holds the lock. The loop follows the order of events of each process.
     let mut acquired = BTreeMap::new();
@@ -124,7 +126,7 @@ fn out_of_order(key: &str, read: &Operation, operations: &[&Operation]) -> Optio
         format!("Process {} read what was accepted, in this order: {}.", read.process, read.output[1]),
         format!("{} stands behind {}, but its token is older.", pair[1], pair[0]),
     ];
-    Some(accuse(key, "Fenced Writes", summary, explanation, read, witnesses))
+    Some(accuse(key, Property::FencedWrites.name(), summary, explanation, read, witnesses))
 }
 
 fn accuse_pair(key: &str, property: &str, [(earlier, newer), (later, older)]: Pair<'_>) -> Violation {
@@ -155,7 +157,7 @@ fn lost(key: &str, taken: &Operation, release: &Operation) -> Violation {
     let summary = format!("{key}: process {process} held the lock, and it was gone when it was to be released");
     let explanation = vec!["Only the holder of a lock may delete it.".to_owned()];
     let witnesses = [taken, release].map(|operation| WitnessOperation::of(operation, text(operation))).into();
-    accuse(key, "Held until Released", summary, explanation, release, witnesses)
+    accuse(key, Property::HeldUntilReleased.name(), summary, explanation, release, witnesses)
 }
 
 fn text(operation: &Operation) -> String {

@@ -10,10 +10,11 @@ use crate::{
     history::{EventIndex, Operation},
     invariants::Patience,
     promise::Ending,
+    property::Property,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
-pub const UNDELIVERED: &str = "Undelivered Change";
+pub const UNDELIVERED: &str = Property::UndeliveredChange.name();
 
 #[derive(Default)]
 pub struct Missing {

@@ -13,7 +13,7 @@ mod rules;
 
 use crate::{
     Budget, CheckResult, Checker, Record, Remark, Rounds, Violation, history::Invocation, promise::Ending,
-    remark::Survivor,
+    property::Property, remark::Survivor,
 };
 use log::{COMMIT, LIST, SEND};
 use serde_json::json;
@@ -43,7 +43,7 @@ struct Judgement<'a> {
 impl MessageLog {
     pub const NAME: &str = "message-log";
     /// The property that a wrong answer to `list_committed_offsets` violates.
-    pub const COMMITTED: &str = "Committed Offset";
+    pub const COMMITTED: &str = Property::CommittedOffset.name();
 
     fn judge<'a>(&self, record: &'a Record) -> Result<Judgement<'a>, String> {
         let ending = Ending::of(record, self.recovery, |operation| operation.f == SEND || operation.f == COMMIT);

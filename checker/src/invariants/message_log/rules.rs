@@ -1,13 +1,11 @@
 //! The rules for one log. Each violation is shown by at most three operations.
 
-use super::{
-    MessageLog,
-    log::{COMMIT, LIST, Log, POLL, Poll, SEND},
-};
+use super::log::{COMMIT, LIST, Log, POLL, Poll, SEND};
 use crate::{
-    IMPOSSIBLE_VALUE, Violation, WitnessOperation,
+    Violation, WitnessOperation,
     history::{Invocation, Operation, Outcome},
     promise::Ending,
+    property::Property,
     remark::Survivor,
 };
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -40,7 +38,7 @@ impl<'a> Log<'a> {
             let is_invented = |message| sent.get(message).is_none_or(|call| Some(*call) > operation.ret);
             if let Some((_, message)) = messages.iter().find(|(_, message)| is_invented(*message)) {
                 let what = format!("a poll shows {message}, but no client had begun to send that, or its send failed");
-                return self.accuse(IMPOSSIBLE_VALUE, &what, &[operation]);
+                return self.accuse(Property::ImpossibleValue, &what, &[operation]);
             }
         }
         Ok(())
@@ -56,12 +54,12 @@ impl<'a> Log<'a> {
             let (other, first) = *entries.entry(offset).or_insert((message, operation));
             if other != message {
                 let what = format!("offset {offset} has both {other} and {message}");
-                self.accuse("Inconsistent Offset", &what, &[first, operation])?;
+                self.accuse(Property::InconsistentOffset, &what, &[first, operation])?;
             }
             let (other, first) = *offsets.entry(message).or_insert((offset, operation));
             if other != offset {
                 let what = format!("{message} has both offset {other} and offset {offset}");
-                self.accuse("Duplicated Message", &what, &[first, operation])?;
+                self.accuse(Property::DuplicatedMessage, &what, &[first, operation])?;
             }
         }
         Ok(entries)
@@ -73,7 +71,7 @@ impl<'a> Log<'a> {
         for (offset, _) in messages {
             if *offset < least {
                 let what = format!("a poll from {from} shows offset {offset} where {least} or more has to come");
-                return self.accuse("Order of Offsets", &what, &[operation]);
+                return self.accuse(Property::OrderOfOffsets, &what, &[operation]);
             }
             least = offset.saturating_add(1);
         }
@@ -81,7 +79,7 @@ impl<'a> Log<'a> {
             Some(((offset, _), (due, (message, shown)))) => {
                 let what =
                     format!("a poll from {from} shows offset {offset}, and leaves out {message} at offset {due}");
-                self.accuse("Skipped Message", &what, &[shown, operation])
+                self.accuse(Property::SkippedMessage, &what, &[shown, operation])
             }
             None => Ok(()),
         }
@@ -93,7 +91,7 @@ impl<'a> Log<'a> {
         for (send, offset) in self.sends.iter().filter_map(|&(send, offset)| Some((send, offset?))) {
             if let Some((before, higher)) = last.insert(send.process, (send, offset)).filter(|it| it.1 > offset) {
                 let what = format!("process {} got offset {higher}, and then offset {offset}", send.process);
-                return self.accuse("Order of Offsets", &what, &[before, send]);
+                return self.accuse(Property::OrderOfOffsets, &what, &[before, send]);
             }
         }
         Ok(())
@@ -114,7 +112,7 @@ impl<'a> Log<'a> {
                 let what =
                     format!("offset {listed} is listed as committed, but no client had committed offset {offset}");
                 let proof = Vec::from_iter([*shown, list].into_iter().chain(commit.map(|(commit, _)| commit)));
-                return self.accuse(MessageLog::COMMITTED, &what, &proof);
+                return self.accuse(Property::CommittedOffset, &what, &proof);
             }
         }
         Ok(())
@@ -133,7 +131,7 @@ impl<'a> Log<'a> {
             let from = entries.range(..offset).next_back().map_or(offset.min(0), |(before, _)| before + 1);
             if let Some(poll) = late.get(&from).or(late.get(&offset)) {
                 let what = format!("{} was acknowledged at offset {offset}, and no final poll shows it", send.input[1]);
-                self.accuse("Lost Message", &what, &[send, poll])?;
+                self.accuse(Property::LostMessage, &what, &[send, poll])?;
             }
             needed.push(Invocation::new(POLL, json!({self.key: from})));
         }
@@ -153,7 +151,7 @@ impl<'a> Log<'a> {
         }
         if let Some((list, _)) = finals().rfind(|(list, _)| ending.is_late(list)) {
             let what = "a commit was acknowledged, and in the end no node lists the offset of any commit";
-            self.accuse(MessageLog::COMMITTED, what, &[commit, list])?;
+            self.accuse(Property::CommittedOffset, what, &[commit, list])?;
         }
         Ok(Some(Invocation::new(LIST, json!([self.key]))))
     }
@@ -173,10 +171,10 @@ impl<'a> Log<'a> {
     }
 
     /// Always returns a violation.
-    fn accuse(&self, property: &str, what: &str, operations: &[&Operation]) -> Judged {
+    fn accuse(&self, property: Property, what: &str, operations: &[&Operation]) -> Judged {
         let shown = operations.iter().map(|it| WitnessOperation::of(it, self.text(it))).collect();
         let summary = format!("in the log `{}`, {what}", self.key);
-        Err(Box::new(Violation::listing(property, (self.key, "[]"), summary, shown)))
+        Err(Box::new(Violation::listing(property.name(), (self.key, "[]"), summary, shown)))
     }
 
     /// Describes the part of an operation that concerns this log.

@@ -20,6 +20,7 @@ use super::versions::{self, Access, Seen};
 use crate::history::Operation;
 use crate::{
     Budget, CheckResult, Checker, Record, Violation, WitnessOperation,
+    property::Property,
     text::{named, time},
     values::value_text,
 };
@@ -117,19 +118,19 @@ impl<'a> Newest<'a> {
 }
 
 /// Returns the name and the statement of the guarantee that applies to these two kinds of access.
-fn guarantee(earlier: Access, later: Access) -> (&'static str, &'static str) {
+fn guarantee(earlier: Access, later: Access) -> (Property, &'static str) {
     match (earlier, later) {
         (Access::Read, Access::Read) => {
-            ("Monotonic Reads", "A session that has read a version reads this one or a newer one ever after.")
+            (Property::MonotonicReads, "A session that has read a version reads this one or a newer one ever after.")
         }
         (Access::Write, Access::Read) => {
-            ("Read Your Writes", "A session that has written a version reads this one or a newer one ever after.")
+            (Property::ReadYourWrites, "A session that has written a version reads this one or a newer one ever after.")
         }
         (Access::Write, Access::Write) => {
-            ("Monotonic Writes", "What a session writes later takes its place behind what it wrote earlier.")
+            (Property::MonotonicWrites, "What a session writes later takes its place behind what it wrote earlier.")
         }
         (Access::Read, Access::Write) => {
-            ("Writes Follow Reads", "What a session writes takes its place behind what it has read before.")
+            (Property::WritesFollowReads, "What a session writes takes its place behind what it has read before.")
         }
     }
 }
@@ -151,5 +152,5 @@ fn accuse((key, initial): (&str, &Value), session: Session<'_>, earlier: &Seen<'
         format!("At {began} it began an operation at the same place, which {second}: an older version."),
     ];
     let operations = [earlier, later].map(|seen| WitnessOperation::of(seen.operation, seen.text())).into();
-    Violation::shown(property, (key, &value_text(initial)), summary, explanation, operations)
+    Violation::shown(property.name(), (key, &value_text(initial)), summary, explanation, operations)
 }

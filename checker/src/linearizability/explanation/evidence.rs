@@ -3,7 +3,7 @@
 use super::{Beginning, Conflict, Described, Obstacle, Texts};
 use crate::{
     DeadEnd, Impossible, Precedence, Violation, Witness, WitnessEdge, WitnessOperation, WitnessOrder, objects::Object,
-    text::labelled,
+    property::Property, text::labelled,
 };
 
 /// The maximum number of operations near the core that are shown.
@@ -32,7 +32,7 @@ impl Texts<'_> {
     fn violation(&self, accused: usize, summary: String, proof: Option<Vec<String>>, near: &[Described]) -> Violation {
         let described = self.operations.iter().zip(&self.entries);
         Violation {
-            property: "Linearizability".into(),
+            property: Property::Linearizability.name().into(),
             summary,
             explanation: self.argument(accused, proof),
             time: self.operations[accused].end_time.or(Some(self.operations[accused].call_time)),

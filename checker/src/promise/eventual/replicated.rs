@@ -4,6 +4,7 @@ use crate::{
     Violation,
     objects::{CasRegister, Counter, Model, Object, Set},
     promise::object_history::{ObjectHistory, Step},
+    property::Property,
 };
 
 pub(super) trait Replicated: Object {
@@ -26,7 +27,7 @@ pub(super) trait Replicated: Object {
 
 fn accuse<O: Object>(
     history: &ObjectHistory<'_, O>,
-    property: &str,
+    property: Property,
     update: &Step<'_, O>,
     read: &Step<'_, O>,
 ) -> Violation {
@@ -37,7 +38,7 @@ fn accuse<O: Object>(
         format!("{}, which was acknowledged.", history.told(update)),
         format!("{}, after all updates and after the time for recovery.", history.told(read)),
     ];
-    history.accuse(property, summary, explanation, &[update, read])
+    history.accuse(property.name(), summary, explanation, &[update, read])
 }
 
 impl Replicated for CasRegister {
@@ -51,7 +52,7 @@ impl Replicated for CasRegister {
             return None;
         }
         let write = steps.iter().rfind(|step| step.entry.required && register.makes(&step.entry.op).is_some())?;
-        Some(accuse(history, "Lost Write", write, read))
+        Some(accuse(history, Property::LostWrite, write, read))
     }
 }
 
@@ -68,7 +69,7 @@ impl Replicated for Set {
         }
         let mut acknowledged = history.steps.iter().filter(|step| step.entry.required);
         let add = acknowledged.find(|step| set.brings(&step.entry.op).is_some_and(is_missing))?;
-        Some(accuse(history, "Lost Element", add, read))
+        Some(accuse(history, Property::LostElement, add, read))
     }
 }
 
@@ -136,7 +137,7 @@ impl Replicated for Counter {
             ),
             format!("{}, after all updates and after the time for recovery.", history.told(read)),
         ];
-        Some(history.accuse("Lost Addition", summary, explanation, &[read]))
+        Some(history.accuse(Property::LostAddition.name(), summary, explanation, &[read]))
     }
 
     fn is_exact(history: &ObjectHistory<'_, Self>, read: &Step<'_, Self>) -> bool {

@@ -12,6 +12,7 @@ use crate::{
     Violation,
     objects::{CasRegister, Model, RegisterOp, ValueId},
     promise::object_history::ObjectHistory,
+    property::Property,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -179,7 +180,7 @@ impl Versions {
     }
 }
 
-pub(super) const PROPERTY: &str = "Sequential Consistency";
+pub(super) const PROPERTY: &str = Property::SequentialConsistency.name();
 
 /// Returns the value that the register held after a step, if the step shows it.
 fn met(history: &History<'_>, at: usize) -> Option<ValueId> {

@@ -14,7 +14,7 @@ use crate::{
     span::Span,
     test::CommandKind::{self, Eventually, Finally, First},
     threads,
-    verdict::{EndFacts, Manner, Rule, Stall, Topic},
+    verdict::{EndFacts, Manner, Rule, Stall, Topic, line_of_crashed_child},
 };
 use simulator::guest::{self, CrashKind, Deadlock};
 use std::{future::pending, process::ExitStatus, slice, time::Duration};
@@ -209,7 +209,7 @@ impl<'a> Started<'a> {
             CrashKind::BadAccess => (Manner::BadAccess, |line| crash::has_child_with_bad_access(slice::from_ref(line))),
             CrashKind::Abort => (Manner::Abort, |line| crash::reports_aborted_child(line)),
         };
-        let Some(guest::PastCrash { words, age, .. }) = guest::last_crash(self.pid(), kind) else {
+        let Some(guest::PastCrash { program, signal, age }) = guest::last_crash(self.pid(), kind) else {
             let words = output.lines().map(plain).find(is_report)?;
             // The line has no time. But a command that has had the crash without a disk error does not need one for it.
             let is_before_error = lock(&self.runner.state).crashed_without_error.contains(&self.name);
@@ -222,7 +222,7 @@ impl<'a> Started<'a> {
         let error = self.runner.cluster.disk(self.node).and_then(|disk| disk.first_error_since(self.begun));
         Some(CrashedChild {
             manner,
-            words,
+            words: line_of_crashed_child(&program, signal.try_into().ok()?),
             is_before_error: error.is_some_and(|time| time.elapsed() + SAME_MOMENT < age),
         })
     }

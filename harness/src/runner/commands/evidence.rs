@@ -1,7 +1,7 @@
 //! Decides which faults and commands count as tested.
 
 use crate::{
-    checker::Situation,
+    checker::{Situation, SituationKind},
     history::{Effect, Fault, Operation, Outcome},
     nemesis::FaultKind,
     test::{CommandKind, Commands},
@@ -29,7 +29,7 @@ pub fn discount_idle_faults(faults: &mut [Fault], operations: &[Operation], has_
 
 pub fn situations(commands: &Commands, operations: &[Operation]) -> Vec<Situation> {
     let situation = |name: &String| Situation {
-        name: format!("{}{name}`", Commands::SITUATION),
+        name: SituationKind::Command(name).name(),
         summary: "it succeeded".to_owned(),
         count: operations.iter().filter(|it| *it.f == **name && it.outcome == Outcome::Ok).count() as u64,
     };

@@ -4,7 +4,6 @@ use crate::{
     checker::{CheckResult, Record, Remark, Violation, Witness},
     crash,
     history::{Fault, Operation, Outcome},
-    mask::masked,
     nemesis,
     runner::actors::CommandEnds,
     test::{
@@ -12,7 +11,7 @@ use crate::{
         Commands,
     },
     verdict::{
-        End, FailedTest, Gap, GapKind, Identity, Judged, Manner, Origin, Rule, Stall, Topic, Weight,
+        CommandFailure, End, FailedTest, Gap, GapKind, Identity, Judged, Manner, Origin, Rule, Stall, Topic, Weight,
         summary_of_commands,
     },
 };
@@ -87,8 +86,7 @@ fn accuse(operation: &Operation, faults: &[Fault], ended: Option<&End>) -> (Viol
     let origin = match ended.map(|it| it.facts.manner) {
         // The last output says nothing about a deadlock, unless the runtime has ended the program for it.
         Some(Manner::Deadlock) if status.is_empty() => {
-            let identity = Identity::Command { command: name.to_string(), message: "deadlock".to_owned() };
-            Origin::new(identity, node).ended(process, &status, &[error.to_owned()])
+            Origin::new(CommandFailure::Deadlock.identity(name), node).ended(process, &status, &[error.to_owned()])
         }
         _ => Origin::new(Identity::of_command(name, &status, &output), node).ended(process, &status, &output),
     };
@@ -109,7 +107,7 @@ fn accuse(operation: &Operation, faults: &[Fault], ended: Option<&End>) -> (Viol
 
 fn accuse_test(operation: &Operation, faults: &[Fault], test: &FailedTest) -> (Violation, Origin) {
     let (command, end) = (operation.f.to_string(), operation.last_time());
-    let said = format!("{}: {}", test.name, test.error);
+    let said = test.sentence();
     let around = Fault::around(faults, operation.call_time..=end);
     let first = format!("It failed at some time while the command ran. {around}");
     let violation = Violation {
@@ -119,8 +117,7 @@ fn accuse_test(operation: &Operation, faults: &[Fault], test: &FailedTest) -> (V
         time: Some(end),
         witness: Witness::None,
     };
-    let identity =
-        Identity::Command { command, message: format!("{}: {}", test.name.replace('*', ""), masked(&test.error)) };
+    let identity = CommandFailure::Test { name: test.name.as_deref(), error: &test.error }.identity(&command);
     (violation, Origin { said, ..Origin::new(identity, operation.node.as_deref()) })
 }
 

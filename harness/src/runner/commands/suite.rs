@@ -142,7 +142,7 @@ impl Started<'_> {
                 .excused
                 .entry(self.name.clone())
                 .or_default()
-                .extend(failed.into_iter().map(|test| test.name));
+                .extend(failed.into_iter().filter_map(|test| test.name));
         }
         finished.fail_for(failed);
         if results.error.is_some() {
@@ -158,11 +158,7 @@ impl Started<'_> {
         // The verdict might quote the expected error otherwise.
         let has_exited = finished.failure.as_ref().is_some_and(|(_, facts)| facts.manner == Manner::Exit);
         if has_exited && last_words.iter().any(|line| self.expects(line)) {
-            finished.fail_for(vec![FailedTest {
-                name: "an unexpected error".to_owned(),
-                error,
-                lines: last_words.to_vec(),
-            }]);
+            finished.fail_for(vec![FailedTest { name: None, error, lines: last_words.to_vec() }]);
         }
     }
 
@@ -174,7 +170,7 @@ impl Started<'_> {
         test.failures.iter().find_map(|failure| {
             let error = errors::of_test(failure).into_iter().find(|error| !self.expects(error))?;
             let lines = failure.text.lines().filter(|line| !line.trim().is_empty()).take(LINES_MAX);
-            Some(FailedTest { name: test.name.clone(), error, lines: lines.map(crate::mask::plain).collect() })
+            Some(FailedTest { name: Some(test.name.clone()), error, lines: lines.map(crate::mask::plain).collect() })
         })
     }
 
@@ -205,7 +201,7 @@ impl Finished {
             self.completion.error = Some(words.clone());
             self.failure = Some((words, EndFacts::new(Manner::Exit, [])));
         }
-        self.completion.value = tests.iter().map(|test| format!("{}: {}", test.name, test.error)).collect();
+        self.completion.value = tests.iter().map(FailedTest::sentence).collect();
         self.failure.iter_mut().for_each(|(_, facts)| facts.failed_tests.clone_from(&tests));
     }
 

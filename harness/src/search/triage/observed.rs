@@ -5,7 +5,7 @@ use crate::{
     checker::{AvailabilityRule, Checker as _, Results},
     pattern,
     shrink::Symptom,
-    verdict::{Accusation, Evidence, Identity, PROCESSES, kind_in_words},
+    verdict::{Accusation, Evidence, Identity, PROCESSES},
 };
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -34,7 +34,7 @@ impl Observed {
         Observed::of(&Evidence::of_earlier(results), results, variant)
     }
 
-    fn new(accusation: &Accusation, results: &Results, variant: Option<&str>) -> Observed {
+    fn new(accusation: &Accusation, evidence: &Evidence, results: &Results, variant: Option<&str>) -> Observed {
         let Accusation { checker, summary, origin, .. } = accusation;
         let time = accusation.time.map(|time| time + if checker == AvailabilityRule.name() { ONSET_NS } else { 0 });
         let mut violations = results.checkers.get(checker).into_iter().flat_map(|result| &result.violations);
@@ -42,7 +42,7 @@ impl Observed {
         Observed {
             identity: origin.identity.clone(),
             signature: Signature { kind: origin.identity.to_string(), nemeses: nemeses_until(results, time) },
-            earlier_kind: kind_in_words(&accusation.symptom(), summary, violation.map_or(&[], |it| &it.explanation)),
+            earlier_kind: evidence.kind_in_words(accusation, violation.map_or(&[], |it| &it.explanation)),
             symptom: accusation.symptom(),
             variant: variant.map(str::to_owned),
             summary: summary.clone(),
@@ -55,7 +55,7 @@ impl Observed {
     pub(in crate::search) fn of(evidence: &Evidence, results: &Results, variant: Option<&str>) -> Vec<Observed> {
         let mut all = Vec::<Observed>::new();
         for accusation in evidence.standing() {
-            let observed = Observed::new(accusation, results, variant);
+            let observed = Observed::new(accusation, evidence, results, variant);
             if !all.iter().any(|known| known.is_like(&observed)) {
                 all.push(observed);
             }

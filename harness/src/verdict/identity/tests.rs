@@ -1,5 +1,6 @@
 use super::*;
 use crate::checker::Witness;
+use std::collections::BTreeMap;
 
 const UNEXPLAINED_INVALID: &str = "the command `check` says invalid";
 
@@ -118,4 +119,42 @@ fn the_line_before_tells_failures_apart_whose_last_line_says_nothing() {
 fn a_stored_line_with_a_word_that_is_masked_now_still_matches() {
     let stored = Identity::ForbiddenLine { line: "cannot open #/raftdb.kvx".to_owned() };
     assert!(stored.covers(&Identity::of_lines(&["cannot open /var/x/raftdb.kvx".to_owned()])));
+}
+
+#[test]
+fn each_stored_name_of_a_property_keeps_its_class() {
+    let classes: BTreeMap<WrongAnswer, Vec<&str>> = serde_json::from_str(include_str!("classes.json")).expect("JSON");
+    for (class, properties) in classes {
+        for property in properties {
+            assert_eq!(of("any", property, "", ""), Identity::WrongAnswer { class }, "{property}");
+        }
+    }
+}
+
+#[test]
+fn identities_are_written_as_accept_files_have_them() {
+    let failed =
+        |status, output: &str| Identity::of_command("a", status, &Vec::from_iter(output.lines().map(String::from)));
+    let assertion = TRACEBACK.replace("KeyError: 7", "    assert x\nAssertionError");
+    let identities = [
+        failed("1", &assertion),
+        failed("SIGSEGV", "checking"),
+        failed("1", "rows are lost\nFAILED"),
+        failed("", &notation::line_of_crashed_child("db", nix::sys::signal::SIGBUS)),
+        CommandFailure::Test { name: Some("put"), error: "got 7" }.identity("a"),
+        CommandFailure::Test { name: None, error: "got 7" }.identity("a"),
+        CommandFailure::Hang.identity("a"),
+        notation::deadlock_of_node(),
+        ended("exit status: 1", TRACEBACK),
+        ended("exit status: 3", ""),
+        of("logs", "", "", "ERROR"),
+        of("own-check", "", "lacks 7", ""),
+        of("any", "Linearizability", "", ""),
+        of("mutual-exclusion", "Linearizability", "", ""),
+        of("limits", "Availability", "", ""),
+        of("own", "Rule", "", ""),
+        Identity::BrokenRaft,
+        Identity::Elections,
+    ];
+    assert_eq!(identities.map(|it| format!("{it}\n")).concat(), include_str!("kinds.txt"));
 }

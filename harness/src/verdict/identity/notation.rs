@@ -1,0 +1,88 @@
+//! All words that Whitewater itself puts into identities and signatures. Accept files match them as texts, with wildcards, so
+//! this notation is a file format and must not change. It uses no sentence of a violation.
+
+use super::{Identity, needs_place, says};
+use crate::{checker::objects::WrongAnswer, mask::masked};
+use nix::sys::signal::Signal;
+use std::fmt;
+
+const DEADLOCK: &str = "deadlock";
+const PLACE: &str = " in ";
+pub(super) const STATEMENT: &str = "assert ";
+pub(super) const SIGNAL: &str = "SIG";
+const LINE_BEFORE: &str = "after ";
+
+/// The facts that tell the failures of one command apart. Each `message` is masked output of that command.
+pub enum CommandFailure<'a> {
+    Message(String),
+    InFunction { message: String, frame: String, assertion: Option<&'a str> },
+    Signal { message: String, signal: &'a str },
+    AfterLine { message: String, line: String },
+    Test { name: Option<&'a str>, error: &'a str },
+    Deadlock,
+    Hang,
+}
+
+impl CommandFailure<'_> {
+    pub fn identity(self, command: &str) -> Identity {
+        let literal = |text: &str| text.replace('*', "");
+        let message = match self {
+            Self::Message(message) => message,
+            Self::InFunction { message, frame, assertion: None } => format!("{message}{PLACE}{frame}"),
+            Self::InFunction { message, frame, assertion: Some(source) } => {
+                format!("{message}{PLACE}{frame} [{}]", literal(source))
+            }
+            Self::Signal { message, signal } => format!("{message} [{signal}]"),
+            Self::AfterLine { message, line } => format!("{message} [{LINE_BEFORE}{}]", literal(&line)),
+            Self::Test { name: Some(name), error } => format!("{}: {}", literal(name), masked(error)),
+            Self::Test { name: None, error } => format!("an unexpected error: {}", masked(error)),
+            Self::Deadlock => DEADLOCK.to_owned(),
+            Self::Hang => "hang".to_owned(),
+        };
+        Identity::Command { command: command.to_owned(), message }
+    }
+}
+
+pub fn deadlock_of_node() -> Identity {
+    Identity::Crash { message: DEADLOCK.to_owned(), frames: Vec::new(), status: String::new() }
+}
+
+/// Returns the line that the history has in place of the output of a command whose child has crashed.
+pub fn line_of_crashed_child(program: &str, signal: Signal) -> String {
+    format!("{program} died of {signal}")
+}
+
+/// Returns whether a stored message is this one without its function, or without the part in brackets.
+pub(super) fn is_short_form(stored: &str, message: &str) -> bool {
+    needs_place(stored) && message.strip_prefix(stored).is_some_and(|rest| rest.starts_with(PLACE))
+        || before_brackets(message).is_some_and(|start| says(stored, start))
+}
+
+fn before_brackets(message: &str) -> Option<&str> {
+    let message = message.strip_suffix(']')?;
+    [STATEMENT, SIGNAL, LINE_BEFORE].iter().find_map(|start| Some(message.split_once(&format!(" [{start}"))?.0))
+}
+
+/// Formats it as the `kind` of a signature or of an accepted finding, such as `crash (KeyError: 'term' in apply)`.
+impl fmt::Display for Identity {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Identity::Crash { message, frames, status } => match (frames.first(), status.parse::<i32>()) {
+                (Some(frame), _) => write!(f, "crash ({message} in {frame})"),
+                _ if !message.is_empty() => write!(f, "crash ({message})"),
+                (None, Ok(code)) => write!(f, "crash (exit status: {code})"),
+                (None, Err(_)) => write!(f, "crash ({status})"),
+            },
+            Identity::Command { command, message } => write!(f, "failed command ({command}: {message})"),
+            Identity::ForbiddenLine { line } => write!(f, "forbidden line ({line})"),
+            Identity::OwnCheck { message } if message.is_empty() => f.write_str("failed own check"),
+            Identity::OwnCheck { message } => write!(f, "failed own check ({message})"),
+            Identity::WrongAnswer { class: WrongAnswer::Missed } => f.write_str("wrong answers (lost or stale)"),
+            Identity::WrongAnswer { class } => write!(f, "wrong answers ({})", class.name()),
+            Identity::BrokenRaft => f.write_str("broken rules of Raft"),
+            Identity::Elections => f.write_str("too many elections"),
+            Identity::Outage => f.write_str("outage"),
+            Identity::Property { checker, property } => write!(f, "violation ({checker}: {property})"),
+        }
+    }
+}
