@@ -19,7 +19,10 @@ use harness::{
 };
 use plan::{TestOptions, config::Span, registry};
 use serde::Serialize;
-use std::path::{Path, PathBuf};
+use std::{
+    collections::BTreeMap,
+    path::{Path, PathBuf},
+};
 
 /// Options of `search`: those of `test`, which narrow the search, and its own.
 #[derive(Clone, Debug, clap::Args)]
@@ -144,9 +147,12 @@ fn print(state: &State, folder: &Path, format: Format) -> Result<Exit, Failure> 
         reason: String,
         #[serde(flatten)]
         state: &'a State,
+        #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+        unchecked: &'a BTreeMap<String, u64>,
     }
     let (exit, reason) = state.verdict();
-    format.print(&Json { exit_code: exit_of(exit).code(), reason, state }, || reports::search::text(state, folder))?;
+    let json = Json { exit_code: exit_of(exit).code(), reason, state, unchecked: &state.unchecked };
+    format.print(&json, || reports::search::text(state, folder))?;
     Ok(exit_of(exit))
 }
 

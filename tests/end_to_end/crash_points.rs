@@ -25,7 +25,7 @@ fn points(state: &Value) -> &[Value] {
 }
 
 fn is_unchecked(state: &Value, words: &str) -> bool {
-    state["unchecked"].to_string().contains(words)
+    state["gaps"].to_string().contains(words)
 }
 
 /// Continues a search until its stored state is complete enough, and returns the summary. The search has to stay valid. Each

@@ -1,7 +1,7 @@
 //! Measures which functions of the system run. Breakpoints in each new process take real time, so a trial measures that only
 //! while the cost so far is a small share of the search.
 
-use super::Search;
+use super::{Search, state::Gap};
 use crate::{
     source_lines::Reached,
     store::{REACHED_BEFORE, RunDir, read_json, replace_json, save_json},
@@ -51,8 +51,9 @@ impl Search<'_> {
     pub(super) fn note_functions(&mut self, run: &RunDir, observations: &Observations) -> io::Result<()> {
         self.functions.cost += observations.coverage_cost;
         for (path, reason) in &observations.unreadable {
-            self.state
-                .note_gap(&format!("{} got no breakpoints: {reason}", path.file_name().unwrap_or_default().display()));
+            let gap = Gap::NoBreakpoints { file: path.file_name().unwrap_or_default().display().to_string() };
+            let sentence = format!("{gap}: {reason}");
+            self.state.gaps.add_with_sentence(gap, 1, sentence);
         }
         if observations.reached.is_empty() {
             return Ok(());

@@ -5,7 +5,7 @@ use super::{
     calibration::rate_of,
     cost::Cost,
     feedback::{Finished, Judged},
-    state::{End, Shown, Undecided},
+    state::{End, Gap, Shown, Undecided},
     task::Task,
     triage::{late_service, saved},
 };
@@ -94,7 +94,7 @@ impl Search<'_> {
         // The results do not say whether the crash has caused the outage.
         self.state.account.excused_by_crash += u64::from(has_crash && has_missed && !shown.has_open && !is_cut_short);
         for report in &evidence.printed {
-            self.state.note_printed(report, run, &self.folder)?;
+            self.state.note_printed(&report.identity, &report.sentence, run, &self.folder)?;
         }
         self.thin_out(&mut violations);
         let is_bearable = task.is_bearable();
@@ -187,15 +187,15 @@ impl Search<'_> {
 
     /// Counts what a trial has skipped or excused.
     fn count_gaps(&mut self, evidence: &Evidence, outcome: &Outcome) {
-        let mut topics = BTreeSet::from_iter(evidence.gaps.iter().filter_map(|gap| match &gap.kind {
-            GapKind::Skipped { topic } => Some(topic.to_string()),
+        let topics = BTreeSet::from_iter(evidence.gaps.iter().filter_map(|gap| match &gap.kind {
+            GapKind::Skipped { topic } => Some(topic.as_str()),
             _ => None,
         }));
         if outcome.exit == Exit::Interrupted && outcome.results.is_none() && !self.is_ended() {
-            topics.insert("a simulation had to be killed, so what its programs had reported was not read".to_owned());
+            self.state.gaps.add(Gap::KilledSimulation, 1);
         }
         for topic in topics {
-            self.state.note_gap(&topic);
+            self.state.gaps.add(Gap::Skipped { topic: topic.to_owned() }, 1);
         }
     }
 }

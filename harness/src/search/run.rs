@@ -7,7 +7,7 @@ use super::{
     comparison::Comparison,
     functions::Functions,
     jobs::Jobs,
-    state::Checkpoint,
+    state::{Checkpoint, Gap},
     strategy::Running,
     triage::{Triage, saved},
     variants::whole_seconds,
@@ -30,7 +30,6 @@ const LOCK_WAIT: Duration = Duration::from_secs(5);
 /// need less of them than the first one, by whose cost this share counts.
 const PROCESSOR_SHARE: f64 = 4.0;
 const JOBS_MAX: usize = 32;
-const OTHER_SETTINGS: &str = "the settings may have differed from those of the resumed search";
 
 /// The program in which a search runs.
 pub trait Listener {
@@ -145,22 +144,22 @@ impl<'a> Search<'a> {
 
     fn go(&mut self, series: &mut Series) -> Result<(), Failure> {
         self.take_up()?;
-        if self.state.forget_failed_states() {
+        if self.state.gaps.trials(&Gap::UnconfirmedState) > 0 {
             // New sources meet these states again.
             self.checkpoint.schedulers.clear();
+            self.state.gaps.set(Gap::UnconfirmedState, 0);
         }
         let spaces = self.simulated.into_iter().chain([self.variants]).flat_map(|variants| &variants.spaces);
         self.checkpoint.schedulers.retain(|id, _| spaces.clone().any(|space| space.id == *id));
         if self.state.drawn > 0 && self.checkpoint.schedulers.is_empty() {
             self.say("checkpoint.json is missing, damaged or for other settings, so the sources of trials begin anew");
-            self.state.unchecked.insert(OTHER_SETTINGS.to_owned(), self.state.trials);
+            self.state.gaps.set(Gap::OtherSettings, self.state.trials);
         }
         let drawn_before = self.state.drawn;
         self.search_worlds(series)?;
         let used = Vec::from_iter(self.sources.iter().filter(|name| self.state.sources.contains_key(*name)).cloned());
         if !used.is_empty() {
-            let gap = format!("--sources was given, and only these had a trial: {}", used.join(", "));
-            *self.state.unchecked.entry(gap).or_default() += self.state.drawn - drawn_before;
+            self.state.gaps.add(Gap::ChosenSources { sources: used }, self.state.drawn - drawn_before);
         }
         self.state.is_finished = !self.listener.is_interrupted();
         self.state.unused_s = if self.budget.counts_trials() { 0.0 } else { self.budget.left().as_secs_f64() };
@@ -247,8 +246,8 @@ impl<'a> Search<'a> {
         let left_out =
             self.variants.left_out.iter().map(|(name, why)| format!("the variant {name} is left out: {why}"));
         let wide = self.accepted.too_wide(&self.state.findings, self.variants.first().usual.variant.is_some());
-        (self.state.warnings, self.state.unused) =
-            (left_out.chain(wide).collect(), self.accepted.unused(&self.state.findings));
+        self.state.warnings = left_out.chain(wide).collect();
+        self.state.unused_entries = self.accepted.unused(&self.state.findings);
         saved::name_commands(&mut self.state, &self.folder, self.variants.first().planner.start_command())?;
         self.state.save(&self.folder).map_err(|error| Failure::trouble(format!("{}: {error}", self.folder.display())))
     }

@@ -6,7 +6,7 @@ use super::{
     calibration::Measured,
     cost::{Cost, Effort},
     draw::Draw,
-    state::CUT_SHORT,
+    state::Gap,
     task::Task,
     worlds::record,
 };
@@ -199,7 +199,7 @@ impl Strategy for Search<'_> {
         self.adapt_jobs(outcome, took);
         self.spend_share(&task, took);
         if task.is_drawn() && outcome.is_interrupted() && !self.is_ended() && !self.budget.left().is_zero() {
-            self.state.note_gap(CUT_SHORT);
+            self.state.gaps.add(Gap::CutShort, 1);
         }
         let outcome = &self.excused_unless(task.needs_fault(outcome), proposal, outcome)?;
         // The end of a trial deletes its history.

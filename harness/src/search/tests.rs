@@ -3,6 +3,7 @@
 mod budget;
 mod drawing;
 mod made_up;
+mod stored;
 mod whole;
 
 use super::{task::Task, *};

@@ -2,8 +2,8 @@
 //! real ones have threads that run at the same time, and the real TCP.
 
 use super::{
-    Search, Variants, budget::TRIAL_PARTS, calibration::Measured, comparison::Comparison, cost::Cost, task::Task,
-    variants::whole_seconds,
+    Search, Variants, budget::TRIAL_PARTS, calibration::Measured, comparison::Comparison, cost::Cost, state::Gap,
+    task::Task, variants::whole_seconds,
 };
 use crate::{
     exit::{Exit, Failure},
@@ -20,7 +20,6 @@ pub const SIMULATING_MIN: Duration = Duration::from_secs(60);
 const PROBE_MAX: Duration = Duration::from_secs(40);
 /// The last of so many parts of the budget has real trials, if it lasts for [`SIMULATING_MIN`] or more.
 const PARTS: u32 = 5;
-const ONLY_SIMULATED: &str = "the system was simulated, and the search ended before its short real run";
 
 /// Two simulations of one trial.
 struct Probe {
@@ -129,7 +128,7 @@ impl<'a> Search<'a> {
             (self.variants, self.budget.reserved) = (given, Duration::ZERO);
             if self.is_ended() || real.is_zero() && self.state.real_because.is_none() {
                 if self.state.deterministic_trials == self.state.trials && !self.is_ended() {
-                    self.state.unchecked.insert(ONLY_SIMULATED.to_owned(), self.state.trials);
+                    self.state.gaps.set(Gap::OnlySimulated, self.state.trials);
                 }
                 return Ok(());
             }

@@ -10,6 +10,7 @@ use crate::{
         corpus::Corpus,
         cost::CHEAP,
         draw::{Chance, Draw, Rng, kind_for},
+        state::Gap,
     },
     test::{CommandKind::*, KnownCase, Walk},
 };
@@ -24,8 +25,6 @@ const STATES_MIN: usize = 20;
 const STATES_MAX: usize = 200;
 /// A case needs a state for a kill, and one each for a whole and a partial loss.
 const STATES_WANTED: usize = 3;
-
-const TOO_LARGE: &str = "the data was too large to be saved at each crash point";
 
 #[derive(Default, Serialize, Deserialize)]
 pub(super) struct CrashStates {
@@ -65,7 +64,7 @@ fn is_possible(space: &Space, state: &State) -> bool {
 
 /// Returns whether this source tries the kills and the power failures at all crash points.
 pub(super) fn covers_crashes(space: &Space, state: &State) -> bool {
-    is_possible(space, state) && !state.unchecked.contains_key(TOO_LARGE)
+    is_possible(space, state) && state.gaps.trials(&Gap::DataTooLarge) == 0
 }
 
 impl Source for CrashStates {
@@ -131,7 +130,7 @@ impl Source for CrashStates {
         let lacks_states = recording.cases.iter().any(|(case, _)| cases.by_id[case].states < STATES_WANTED);
         cases.lack_states = lacks_states && !recording.states.is_empty();
         if recording.is_too_large {
-            state.note_gap(TOO_LARGE);
+            state.gaps.add(Gap::DataTooLarge, 1);
         }
     }
 

@@ -10,6 +10,7 @@ use crate::{
         corpus::Corpus,
         cost::CHEAP,
         draw::{Draw, SIMULATED_RATE_MAX, SMALL_CLUSTER},
+        state::Gap,
     },
 };
 use rand::{
@@ -17,7 +18,6 @@ use rand::{
     seq::{IndexedRandom, SliceRandom},
 };
 use serde::{Deserialize, Serialize};
-use simulator::Observations;
 use std::{collections::BTreeSet, time::Duration};
 
 const LENGTH_MIN: Duration = Duration::from_secs(2);
@@ -78,7 +78,7 @@ impl Source for Races {
         } else {
             for name in BTreeSet::from_iter(ended.observations.foreign_programs.iter().filter_map(|it| it.file_name()))
             {
-                state.note_gap(&format!("{} was not searched for races: {}", name.display(), Observations::FOREIGN));
+                state.gaps.add(Gap::ForeignProgram { file: name.display().to_string() }, 1);
             }
         }
         if ended.is_own {

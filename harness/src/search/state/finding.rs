@@ -99,8 +99,10 @@ impl Finding {
     /// Returns the name of a case. If another one has that name, it also says what differs.
     pub fn name_of(&self, case: &Case) -> String {
         let (name, identity) = (case.name(), &case.observed.identity);
+        let is_namesake =
+            |it: &&Case| it.observed.symptom == case.observed.symptom && it.observed.variant == case.observed.variant;
         match identity {
-            _ if self.cases.iter().filter(|it| it.name() == name).count() < 2 => name,
+            _ if self.cases.iter().filter(is_namesake).count() < 2 => name,
             Identity::Crash { frames, .. } if frames.len() > 1 => {
                 format!("{name}, as {identity}, called from {}", frames[1..].join(", "))
             }

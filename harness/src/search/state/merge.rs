@@ -69,9 +69,12 @@ fn add(whole: &mut State, merged: &Path, (part, folder): (State, &Path)) -> Resu
             saved::copy(&kind.folder(folder), &kind.folder(merged))?;
         }
     }
-    for position in 0..part.printed.len() {
-        if let Some(report) = part.printed_at(position, folder) {
-            whole.note_printed(&report, &printed_folder(folder, position).join(saved::RUN), merged)?;
+    for (position, (sentence, identity)) in part.printed.iter().zip(&part.printed_identities).enumerate() {
+        let run = printed_folder(folder, position).join(saved::RUN);
+        if let Some(identity) = identity
+            && run.exists()
+        {
+            whole.note_printed(identity, sentence, &run, merged)?;
         }
     }
     let of_findings = Vec::from_iter(part.findings.iter().map(|finding| finding.folder(folder, 0)));

@@ -7,6 +7,7 @@ mod checkpoint;
 mod coverage;
 mod earlier;
 mod finding;
+mod gaps;
 mod merge;
 mod moments;
 mod points;
@@ -17,14 +18,17 @@ pub(super) use account::{End, Shown};
 pub(super) use checkpoint::Checkpoint;
 pub use coverage::{Coverage, Tally};
 pub use finding::{Case, Finding};
+pub(super) use gaps::Gap;
 pub use merge::{merge, read_parts};
 pub use moments::Moments;
 pub(super) use moments::Seen;
 pub(super) use points::Way;
 pub use points::{PointRow, Points};
-pub(super) use verdict::CUT_SHORT;
 
-use super::{Measurements, Observed, triage::Control};
+use super::{
+    Identity, Measurements, Observed,
+    triage::{Control, UnusedEntry},
+};
 use crate::{
     exit::Exit,
     series::Slice,
@@ -41,6 +45,8 @@ use std::{
 
 pub const FILE: &str = "search.json";
 const VERSION: u32 = 1;
+/// The version of a search that may owe its exit code to `gaps`. A program that would ignore this field refuses the file.
+const VERSION_WITH_GAPS: u32 = 2;
 /// The greatest time that a stored search can have taken, in seconds.
 const SPENT_MAX_S: f64 = 1e9;
 
@@ -127,8 +133,16 @@ pub struct State {
     /// The warnings of trials about reports of crashes that are no violations.
     #[serde(default)]
     pub printed: Vec<String>,
-    /// The number of trials that skipped a check, by the sentence that names it.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    /// The identity of each of them, unless it was stored without one and its run is gone.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub printed_identities: Vec<Option<Identity>>,
+    #[doc(hidden)]
+    #[serde(flatten)]
+    pub gaps: gaps::Gaps,
+    /// The skipped checks in words, each with its number of trials. It is only for output, and is filled when the search
+    /// is read or saved.
+    #[serde(skip)]
     pub unchecked: BTreeMap<String, u64>,
     /// For each checker that has run, the number of trials in which it had something to judge.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -136,6 +150,10 @@ pub struct State {
     /// The entries of `--accept` that match no finding.
     #[serde(default)]
     pub unused: Vec<String>,
+    /// The same as data.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unused_entries: Vec<UnusedEntry>,
 }
 
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
@@ -198,7 +216,9 @@ impl State {
     pub fn read(folder: &Path, system: Option<&str>) -> Result<State, String> {
         let mut state: State = read_json(&folder.join(FILE))?;
         match system.filter(|system| *system != state.system) {
-            _ if state.version != VERSION => return Err(format!("version {} of {FILE} is not known", state.version)),
+            _ if ![VERSION, VERSION_WITH_GAPS].contains(&state.version) => {
+                return Err(format!("version {} of {FILE} is not known", state.version));
+            }
             Some(system) => return Err(format!("this search tested {}, and not {system}", state.system)),
             None if !(0.0..SPENT_MAX_S).contains(&state.spent_s) => {
                 return Err(format!("{FILE}: `spent_s` is not a time that a search can take"));
@@ -214,6 +234,7 @@ impl State {
         if lost > 0 {
             state.account.add(Undecided::Interrupted, lost, "the search was ended");
         }
+        state.unchecked = state.gaps.sentences();
         Ok(state)
     }
 
@@ -252,17 +273,6 @@ impl State {
 
     pub(super) fn seed_at(&self, position: u64) -> u64 {
         self.seed.wrapping_add(position).wrapping_add((self.slice_index() as u64) << 40)
-    }
-
-    /// Counts a trial that has skipped the check which this sentence names.
-    pub(super) fn note_gap(&mut self, sentence: &str) {
-        *self.unchecked.entry(sentence.to_owned()).or_default() += 1;
-    }
-
-    /// Notes that a later trial has made up for one such check.
-    pub(super) fn close_gap(&mut self, sentence: &str) {
-        self.unchecked.entry(sentence.to_owned()).and_modify(|trials| *trials -= 1);
-        self.unchecked.retain(|_, trials| *trials > 0);
     }
 
     pub(super) fn count_start(&mut self, test: &Test) {
@@ -316,10 +326,11 @@ impl State {
 
     /// Adds a search that ran at the same time. Its findings and doubts get the next numbers, in their order.
     pub(super) fn add(&mut self, other: State) {
-        self.unused = match self.trials {
-            0 => other.unused,
-            _ => other.unused.into_iter().filter(|entry| self.unused.contains(entry)).collect(),
-        };
+        if self.trials == 0 {
+            self.unused_entries = other.unused_entries;
+        } else {
+            self.unused_entries.retain(|entry| other.unused_entries.iter().any(|it| it.is_same(entry)));
+        }
         self.warnings.extend(Vec::from_iter(other.warnings.into_iter().filter(|it| !self.warnings.contains(it))));
         (self.trials, self.needed) = (self.trials + other.trials, self.needed.max(other.needed));
         (self.trials_s, self.workloads_s) = (self.trials_s + other.trials_s, self.workloads_s + other.workloads_s);
@@ -340,7 +351,7 @@ impl State {
             row.cpu_s += other.cpu_s;
         }
         other.turns.into_iter().for_each(|(name, turns)| *self.turns.entry(name).or_default() += turns);
-        other.unchecked.into_iter().for_each(|(gap, trials)| *self.unchecked.entry(gap).or_default() += trials);
+        self.gaps.merge(other.gaps);
         other.judged_by.into_iter().for_each(|(name, trials)| *self.judged_by.entry(name).or_default() += trials);
         self.controls.extend(other.controls);
         for doubt in other.doubts {
@@ -389,6 +400,10 @@ impl State {
                 exit => _ = self.undecided.insert(exit.code(), (trials, reason)),
             }
         }
+        self.unchecked = self.gaps.sentences();
+        self.unused = self.unused_entries.iter().map(|entry| entry.name.clone()).collect();
+        let needs_gaps = self.gaps.obstacle().is_some() || self.gaps.trials(&Gap::CutShort) > 0;
+        self.version = if needs_gaps { VERSION_WITH_GAPS } else { VERSION };
         replace_json(&folder.join(FILE), self)
     }
 

@@ -1,6 +1,6 @@
 //! The verdict of a search.
 
-use super::{Finding, State, Undecided, coverage::nemesis_of};
+use super::{Finding, Gap, State, Undecided, coverage::nemesis_of};
 use crate::{
     checker::assertions,
     exit::Exit,
@@ -13,7 +13,6 @@ use crate::{
 use std::{collections::BTreeSet, time::Duration};
 
 const ONLY_REAL: &str = "all trials were real, so none tried a crash point, a scenario or a race";
-pub(in crate::search) const CUT_SHORT: &str = "the simulation took too much CPU time, and was cut short";
 
 impl State {
     /// Returns remarks on what the search has not tested.
@@ -60,7 +59,7 @@ impl State {
     }
 
     /// Returns remarks on what the search has left open although no exit code says so.
-    fn gaps(&self) -> Vec<String> {
+    fn remarks(&self) -> Vec<String> {
         // A search may end at its first finding, and its verdict then claims nothing about the rest.
         let mut gaps = if self.has_open_finding() { Vec::new() } else { self.untested() };
         let [_, _, situations] = self.coverage.unreached();
@@ -70,7 +69,10 @@ impl State {
         gaps.extend(idle.map(|(name, _)| format!("the checker {name} judged no trial")));
         gaps.extend(assertions::gap(situations).filter(|_| !self.requires_assertions));
         gaps.extend(
-            self.unchecked.iter().map(|(gap, trials)| format!("in {}, {gap}", plural(*trials, "trial", "trials"))),
+            self.gaps
+                .sentences()
+                .iter()
+                .map(|(gap, trials)| format!("in {}, {gap}", plural(*trials, "trial", "trials"))),
         );
         // The reason may be a violation that only a simulation has shown.
         gaps.extend(
@@ -150,14 +152,14 @@ impl State {
             let trials = plural(trials_of(&|it| it == *kind).max(1), "trial", "trials");
             (kind.exit_of_search(), Reason::new(format!("{trials} {}", kind.phrase())).with([found.clone()]))
         }));
-        let cut_short = self.unchecked.get(CUT_SHORT).unwrap_or(&0);
+        let cut_short = self.gaps.trials(&Gap::CutShort);
         let unjudged = trials_of(&|kind| [Undecided::Unknown, Undecided::Nothing].contains(&kind)) + cut_short;
         let faults = || self.coverage.faults.values();
         let lack_of_time = self.lack_of_time();
-        let failed_state = self.unconfirmed_state();
+        let obstacle = self.gaps.obstacle().map(str::to_owned);
         let lack = match self.needed.filter(|_| self.account.passed == 0) {
             Some(needed) => Some(format!("the budget is too short for this system, which needs {needed} or more")),
-            None if failed_state.is_some() => failed_state,
+            None if obstacle.is_some() => obstacle,
             None if 2 * unjudged > self.trials => Some(format!("{unjudged} of {} trials gave no verdict", self.trials)),
             None if lack_of_time.is_some() => lack_of_time,
             None if faults().count() > 0 && faults().all(|tally| tally.worked == 0) => {
@@ -178,7 +180,7 @@ impl State {
         reasons.extend(missed.map(|missed| (Exit::Gate, Reason::new(missed).with([found]))));
         reasons.extend(lack.map(|lack| (Exit::Nothing, Reason::new(lack))));
         let (exit, reason) = reasons.into_iter().rev().max_by_key(|(exit, _)| *exit).expect("there is a first reason");
-        (exit, reason.with(self.gaps()))
+        (exit, reason.with(self.remarks()))
     }
 }
 

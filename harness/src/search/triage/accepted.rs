@@ -46,6 +46,14 @@ struct Entry {
     identity: Option<Identity>,
 }
 
+/// An entry that matches no finding.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct UnusedEntry {
+    /// Its position, its `kind` and its identity, as the user's file has them.
+    pub key: Option<(usize, String, Option<Identity>)>,
+    pub name: String,
+}
+
 impl Entry {
     fn of(finding: &Finding, identity: &Identity, variant: &Option<String>) -> Entry {
         let mut fields = serde_json::json!(identity);
@@ -214,10 +222,14 @@ impl Accepted {
         warnings.collect()
     }
 
-    /// Returns the names of the entries that match no symptom of these findings.
-    pub(in crate::search) fn unused(&self, findings: &[Finding]) -> Vec<String> {
+    /// Returns the entries that match no symptom of these findings.
+    pub(in crate::search) fn unused(&self, findings: &[Finding]) -> Vec<UnusedEntry> {
         let all = Vec::from_iter(findings.iter().flat_map(shown));
         let is_used = |entry: &Entry| all.iter().any(|(observed, name)| entry.covers(observed, name));
-        self.named().filter(|(_, entry)| !is_used(entry)).map(|(name, _)| name).collect()
+        let mut unused = Vec::new();
+        for (position, (name, entry)) in self.named().enumerate().filter(|(_, (_, entry))| !is_used(entry)) {
+            unused.push(UnusedEntry { key: Some((position, entry.kind.clone(), entry.identity.clone())), name });
+        }
+        unused
     }
 }

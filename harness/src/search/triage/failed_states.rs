@@ -6,16 +6,15 @@ use crate::{
     nemesis::{PlannedFault, Round},
     points::{Crash, Recording, TriedState},
     search::{
-        Search, State,
+        Search,
         sources::{AFTERWARDS, MARGIN},
+        state::Gap,
         task::Task,
     },
     series::Proposal,
     test::CommandKind::Eventually,
 };
 use std::{rc::Rc, time::Duration};
-
-const UNCONFIRMED: &str = "a crash state failed its check, and no run with that crash came to its end";
 
 pub(in crate::search) struct FailedState {
     pub source: String,
@@ -59,7 +58,7 @@ impl Search<'_> {
                     is_exact: false,
                 };
                 self.triage.failed_states.push(failed);
-                self.state.note_gap(UNCONFIRMED);
+                self.state.gaps.add(Gap::UnconfirmedState, 1);
             }
         }
     }
@@ -100,27 +99,10 @@ impl Search<'_> {
         if !has_failed && !failed.is_exact {
             return self.triage.failed_states.push(FailedState { is_exact: true, ..failed });
         }
-        self.state.close_gap(UNCONFIRMED);
+        self.state.gaps.close(Gap::UnconfirmedState);
         self.state.failed_states.add(has_failed);
         if !has_failed {
-            let failure = failed.observed.map_or("a check that did not end".to_owned(), |it| it.signature.kind);
-            self.state.note_gap(&format!(
-                "a crash state had a failure that a run with the same crash did not have: {failure}"
-            ));
+            self.state.gaps.add(Gap::RefutedState { identity: failed.observed.map(|it| it.identity) }, 1);
         }
-    }
-}
-
-impl State {
-    /// Forgets the failed states of an earlier search, and returns whether there were any.
-    pub(in crate::search) fn forget_failed_states(&mut self) -> bool {
-        self.unchecked.remove(UNCONFIRMED).is_some()
-    }
-
-    /// Returns a sentence if a failed state has had no run of its own.
-    pub(in crate::search) fn unconfirmed_state(&self) -> Option<String> {
-        self.unchecked
-            .contains_key(UNCONFIRMED)
-            .then(|| "a crash state may show a bug; give the search more time".to_owned())
     }
 }

@@ -3,6 +3,7 @@
 
 use crate::search::{
     Search,
+    state::Gap,
     task::Task,
     triage::{limits::LONG_FAIL_OVERS, saved},
 };
@@ -13,9 +14,6 @@ use crate::{
     test::Test,
 };
 use std::time::Duration;
-
-const GAP: &str = "an outage that outlasted the load was not checked";
-const NOT_REPEATED: &str = "an outage that outlasted the load did not come back in a longer replay";
 
 fn availability(outcome: &Outcome) -> Option<&CheckResult> {
     outcome.results.as_ref()?.checkers.get(AvailabilityRule.name())
@@ -31,7 +29,7 @@ impl Search<'_> {
     pub(in crate::search) fn plan_longer(&mut self, Proposal { test, faults, .. }: &Proposal, outcome: &Outcome) {
         let Some(results) = outcome.results.as_ref().filter(|_| !self.state.has_open_finding()) else { return };
         let healed = results.faults.iter().filter_map(|fault| fault.healed).max().unwrap_or(0);
-        self.state.note_gap(GAP);
+        self.state.gaps.add(Gap::LateOutage, 1);
         if self.variants.spaces.iter().any(|space| space.usual.variant == test.variant && space.varies_length()) {
             let length =
                 Duration::from_millis(test.time_limit_ms.max(healed / 1_000_000)) + test.fail_over() * LONG_FAIL_OVERS;
@@ -48,10 +46,10 @@ impl Search<'_> {
     pub(in crate::search) fn end_longer(&mut self, test: &Test, outcome: &Outcome) {
         let judged = availability(outcome).filter(|result| result.verdict != Verdict::Unknown && is_judged(result));
         let Some(result) = judged.filter(|_| late_service(test, outcome).is_none()) else { return };
-        self.state.close_gap(GAP);
+        self.state.gaps.close(Gap::LateOutage);
         // Only a simulation has the same outage again, and so shows that it is short enough under load.
         if result.violations.is_empty() && !test.deterministic {
-            self.state.note_gap(NOT_REPEATED);
+            self.state.gaps.add(Gap::LateOutageNotRepeated, 1);
         }
     }
 }

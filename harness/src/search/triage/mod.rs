@@ -20,6 +20,7 @@ pub(super) mod saved;
 mod signature;
 
 pub use accepted::Accepted;
+pub(super) use accepted::UnusedEntry;
 pub(super) use controls::Control;
 pub(super) use failed_states::FailedState;
 #[cfg(test)]

@@ -2,12 +2,7 @@
 //! so does a search.
 
 use crate::search::{State, triage::saved};
-use crate::{
-    checker::Results,
-    exit::Failure,
-    store::{RunDir, read_json},
-    verdict::{Evidence, Printed},
-};
+use crate::{exit::Failure, verdict::Identity};
 use std::path::{Path, PathBuf};
 
 /// The number of different reports that keep a run.
@@ -19,24 +14,19 @@ pub fn printed_folder(search: &Path, position: usize) -> PathBuf {
 }
 
 impl State {
-    /// Returns the report at this position, as its run has it.
-    pub(in crate::search) fn printed_at(&self, position: usize, search: &Path) -> Option<Printed> {
-        let run = RunDir::new(printed_folder(search, position).join(saved::RUN));
-        let evidence = Evidence::read(&run, &read_json::<Results>(&run.results()).ok()?);
-        evidence.printed.into_iter().find(|it| it.sentence == self.printed[position])
-    }
-
     /// Keeps the run of a report if that is new.
     pub(in crate::search) fn note_printed(
         &mut self,
-        report: &Printed,
+        identity: &Identity,
+        sentence: &str,
         run: &Path,
         search: &Path,
     ) -> Result<(), Failure> {
-        let mut known = (0..self.printed.len()).filter_map(|position| self.printed_at(position, search));
-        if self.printed.len() < PRINTED_MAX && !known.any(|known| known.identity.covers(&report.identity)) {
+        let is_known = self.printed_identities.iter().flatten().any(|known| known.covers(identity));
+        if self.printed.len() < PRINTED_MAX && !is_known {
             saved::keep_run(run, &printed_folder(search, self.printed.len()))?;
-            self.printed.push(report.sentence.clone());
+            self.printed.push(sentence.to_owned());
+            self.printed_identities.push(Some(identity.clone()));
         }
         Ok(())
     }

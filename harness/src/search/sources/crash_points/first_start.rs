@@ -2,11 +2,9 @@
 
 use crate::{
     points::Passing,
-    search::{Space, State, Trial, calibration::success_times, draw::Draw, sources::Ended},
+    search::{Space, State, Trial, calibration::success_times, draw::Draw, sources::Ended, state::Gap},
     system::can_have_faults_at_start,
 };
-
-const NOT_STRUCK: &str = "faults began after the first start of the nodes, whose crash points were not tried";
 
 pub(super) fn is_possible(space: &Space) -> bool {
     space.has_points() && space.is_free("faults_at_start") && can_have_faults_at_start(&*space.system, &space.usual)
@@ -22,7 +20,7 @@ pub(super) fn trial(draw: &Draw<'_>) -> Result<Trial, String> {
 pub(super) fn note_spared(Ended { space, trial, number, recording, .. }: &Ended<'_>, state: &mut State) {
     let has_points = number.is_some() && space.has_points() && !recording.passings.is_empty();
     if has_points && space.profile.has_server && !trial.test.faults_at_start && !is_possible(space) {
-        state.note_gap(NOT_STRUCK);
+        state.gaps.add(Gap::FirstStartSpared, 1);
     }
 }
 

@@ -3,7 +3,7 @@
 //! are of one kind, which a finding can then name without shrinking.
 
 use super::{
-    TOO_MANY, Try,
+    Try,
     faults::kind_of,
     order::{Next, Order},
 };
@@ -16,7 +16,7 @@ use crate::{
         corpus::{Corpus, Hit},
         draw::{Chance, Draw, Place, Timeline, between},
         sources::{Ended, Source},
-        state::Way,
+        state::{Gap, Way},
     },
     seed,
     test::CommandKind,
@@ -83,7 +83,7 @@ impl Source for Messages {
             }
         }
         if !is_complete {
-            state.note_gap(TOO_MANY);
+            state.gaps.add(Gap::TooManyPoints, 1);
         }
     }
 

@@ -19,7 +19,7 @@ use crate::{
         State, Trial,
         corpus::{Corpus, Hit},
         draw::{Chance, Draw},
-        state::Way,
+        state::{Gap, Way},
     },
     seed,
     test::CommandKind,
@@ -29,10 +29,6 @@ use faults::{Aimed, kind_of};
 use order::{Next, Order};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-
-const RULED_OUT: &str =
-    "the given settings ruled out crash points and scenarios, whose trials need their own length and faults";
-const TOO_MANY: &str = "there were too many crash points to note them all, so some were not tried";
 
 #[derive(Default, Serialize, Deserialize)]
 pub(super) struct CrashPoints {
@@ -79,7 +75,7 @@ impl Source for CrashPoints {
     fn observe(&mut self, ended: &Ended<'_>, state: &mut State, corpus: &mut Corpus) {
         let Ended { space, recording, trial: Trial { test, .. }, .. } = ended;
         if ended.number.is_some() && test.deterministic && !space.can_branch() {
-            state.note_gap(RULED_OUT);
+            state.gaps.add(Gap::PointsRuledOut, 1);
         }
         first_start::note_spared(ended, state);
         let table = &mut state.coverage.points;
@@ -102,7 +98,7 @@ impl Source for CrashPoints {
             }
         }
         if !is_complete {
-            state.note_gap(TOO_MANY);
+            state.gaps.add(Gap::TooManyPoints, 1);
         }
     }
 
