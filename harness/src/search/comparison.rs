@@ -1,7 +1,7 @@
 //! Compares simulations with real runs, if the search has chosen the simulator by itself. What fails in every simulation
 //! without faults, and in no real run, is a limit of the simulator. It is no finding, and the trials become real.
 
-use super::{Search, cost::Cost, first_trials, judge::evidence_of, task::Task};
+use super::{Search, cost::Cost, ending::evidence_of, first_trials, task::Task};
 use crate::{
     exit::{Exit, Failure},
     history,

@@ -1,7 +1,8 @@
 //! Lets the sources learn from a trial, and counts it for the source that has proposed it.
 
 use super::{
-    Search, Trial, calibration::fail_over_in, cost::Cost, scheduler::Open, sources::Ended, task::Task, worlds::record,
+    Search, Trial, calibration::fail_over_in, cost::Cost, judge::Judged, scheduler::Open, sources::Ended, task::Task,
+    worlds::record,
 };
 use crate::{
     exit::Failure,
@@ -29,13 +30,6 @@ pub(super) struct Finished<'a> {
     pub cost: Cost,
 }
 
-/// The parts of its verdict that sources need.
-pub(super) struct Judged {
-    pub is_judged: bool,
-    pub is_clean: bool,
-    pub has_crash: bool,
-}
-
 impl Search<'_> {
     fn open_trial(&self, task: &Task, test: &Test) -> Option<&Open> {
         self.checkpoint.schedulers.get(&self.variants.of(&test.variant).id)?.open(task.number()?)
@@ -49,7 +43,7 @@ impl Search<'_> {
     /// Returns the source for which a finding of this trial counts. A confirmation counts for the trial that it repeats.
     pub(super) fn finder_of(&self, task: &Task, test: &Test) -> String {
         let earlier = match task {
-            Task::Longer(source) => source.clone(),
+            Task::Longer(source) => Some(source.clone()),
             Task::Confirm(state) => Some(state.source.clone()),
             Task::Replay { number, .. } => {
                 self.state.doubts.iter().find(|it| it.number == *number).and_then(|it| it.source.clone())

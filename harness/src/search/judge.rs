@@ -1,207 +1,190 @@
-//! The end of a trial: everything that it has shown is counted, and its run is kept or deleted.
+//! The judgement of a trial: a pure function from its facts to the decisions that `ending` carries out.
 
 use super::{
-    Observed, Search,
-    calibration::rate_of,
-    cost::Cost,
-    feedback::{Finished, Judged},
-    state::{End, Gap, Shown, Undecided},
+    Accepted, Attempt, Observed,
+    state::{Gap, Shown, Undecided},
     task::Task,
-    triage::{late_service, saved},
+    triage::{Control, FailedState, late_service, thin_out},
 };
 use crate::{
-    checker::{AvailabilityRule, Checker, Results, judge},
-    exit::{Exit, Failure},
-    nemesis::Round,
-    points::Recording,
+    checker::{AvailabilityRule, Checker, Results},
+    exit::Exit,
     series::{Outcome, Proposal},
-    store::RunDir,
     verdict::{Evidence, GapKind},
     words::duration_of,
 };
-use std::{collections::BTreeSet, fs, path::Path, time::Duration};
+use std::{collections::BTreeSet, mem, time::Duration};
 
-/// The time after which the statistics are saved again.
-const SAVING: Duration = Duration::from_secs(2);
+pub(super) struct Facts<'a> {
+    pub proposal: &'a Proposal,
+    pub outcome: &'a Outcome,
+    pub evidence: &'a Evidence,
+    pub has_crash_states: bool,
+    pub accepted: &'a Accepted,
+    /// The first symptom of the finding that the trial shrinks or replays.
+    pub wanted: Option<&'a Observed>,
+    pub stop: Option<Stop>,
+}
 
-impl Search<'_> {
-    /// Counts a trial, keeps its run where that is needed, and deletes the rest.
-    pub(super) fn end_trial(
-        &mut self,
-        task: Task,
-        proposal: &Proposal,
-        outcome: &Outcome,
-        cost: Cost,
-    ) -> Result<End, Failure> {
-        let (is_drawn, out) = (task.is_drawn(), &proposal.test.out);
-        let run = saved::run_in(out);
-        let folder = run.as_deref().unwrap_or(out);
-        let finished = Finished { proposal, outcome, run: folder, recording: Recording::of(folder), cost };
-        self.log(&task, &finished)?;
-        self.state.finder = Some(self.finder_of(&task, &proposal.test));
-        let end = self.judge(task, &finished)?;
-        self.state.count(&end, is_drawn);
-        if let End::Undecided(kind, reason) = &end {
-            self.keep_first(*kind, reason, proposal, run.as_deref())?;
-        }
-        let _absent = fs::remove_dir_all(out);
-        // The table of moments can be large, so clean trials are saved less often.
-        if end != End::Clean || self.budget.now_s() - self.state.spent_s >= SAVING.as_secs_f64() {
-            self.save()?;
-        }
-        Ok(end)
+/// The reason why the search ends before its budget does.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Stop {
+    FailFast,
+    /// The user has interrupted it, or it cannot run trials.
+    Aborted,
+}
+
+pub(super) struct Decisions<'a> {
+    pub shown: Shown,
+    pub judged: Judged,
+    /// Whether the trial counts as a test of its variant and its workload.
+    pub is_test: bool,
+    /// Whether a resumed search repeats the trial. That has to make the same choices, so the sources must not see it now.
+    pub is_repeated: bool,
+    /// These become findings at once.
+    pub violations: Vec<Observed>,
+    /// Whether further violations were too many to list.
+    pub has_unlisted: bool,
+    /// The violations in crash states, which runs have to confirm.
+    pub failed_states: Vec<Observed>,
+    /// The missed limits, which replays have to confirm.
+    pub limits: Vec<Observed>,
+    pub outage: Option<Outage>,
+    pub gaps: Vec<Gap>,
+    pub triage: Option<TriageStep<'a>>,
+}
+
+/// The parts of the judgement that sources need.
+pub(super) struct Judged {
+    pub is_judged: bool,
+    pub is_clean: bool,
+    pub has_crash: bool,
+}
+
+/// The decision on an outage or another missed limit that is not replayed as it was.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Outage {
+    ExcusedByCrash,
+    /// It had this length, under a load that the system need not bear.
+    ExcusedByLoad(Duration),
+    NeedsLongerLoad,
+}
+
+/// The step with which triage goes on after one of its own trials. The numbers are those of [`Task`].
+pub(super) enum TriageStep<'a> {
+    EndLonger,
+    EndConfirmation { state: &'a FailedState, has_failed: bool },
+    EndControl(&'a Control),
+    EndAttempt(u32, &'a Attempt),
+    EndReplay(u32),
+    StopShrinking(u32),
+}
+
+pub(super) fn judge<'a>(task: &'a Task, facts: &Facts<'_>) -> Decisions<'a> {
+    let mut shown = Shown { obstacle: obstacle(facts), ..Shown::default() };
+    let variant = facts.proposal.test.variant.as_deref();
+    let all = facts.outcome.results.iter().flat_map(|results| Observed::of(facts.evidence, results, variant));
+    let (mut violations, mut limits): (Vec<_>, Vec<_>) = all.partition(|observed| observed.symptom.is_safety());
+    if shown.is_cut_short() {
+        limits.clear();
     }
-
-    /// Looks at everything that a trial has shown, and returns how it has ended.
-    fn judge(&mut self, task: Task, finished: &Finished<'_>) -> Result<End, Failure> {
-        let Finished { proposal, outcome, run, .. } = *finished;
-        let mut shown = Shown { obstacle: Undecided::of(outcome, !proposal.faults.is_empty()), ..Shown::default() };
-        if let Some((Undecided::Interrupted, reason)) = &mut shown.obstacle
-            && self.is_ended_by_finding()
-        {
-            "--fail-fast has ended the search".clone_into(reason);
-        }
-        let is_cut_short = shown.obstacle.as_ref().is_some_and(|(kind, _)| kind.is_cut_short());
-        let evidence = evidence_of(outcome, run);
-        let variant = proposal.test.variant.as_deref();
-        let all = outcome.results.iter().flat_map(|results| Observed::of(&evidence, results, variant));
-        let (mut violations, mut limits): (Vec<_>, Vec<_>) = all.partition(|observed| observed.symptom.is_safety());
-        limits.retain(|_| !is_cut_short);
-        self.note_failed_states(&task, proposal, &finished.recording, &mut violations);
-        let has_crash = violations.iter().any(Observed::is_crash);
-        let is_judged = shown.obstacle.is_none() || !violations.is_empty();
-        let is_clean = violations.is_empty() && limits.is_empty() && !is_cut_short;
-        // A trial that only measures the system tests neither its variant nor its workload.
-        let is_test = !matches!(task, Task::Measure { .. }) || !violations.is_empty();
-        if is_test && let Some(variant) = &proposal.test.variant {
-            self.state.variants.entry(variant.clone()).or_default().add(is_judged);
-        }
-        // A resumed search repeats the trial, and has to make the same choices after it.
-        if !(outcome.is_interrupted() && self.is_ended()) {
-            if is_test && outcome.results.is_some() {
-                self.state.coverage.workloads.entry(outcome.workload.clone()).or_default().add(is_judged);
-            }
-            self.count(proposal, outcome);
-            self.learn_from(&task, finished, &Judged { is_judged, is_clean, has_crash })?;
-        }
-        self.count_gaps(&evidence, outcome);
-        self.add_findings(&violations, &mut shown);
-        let late = late_service(&proposal.test, outcome);
-        let crash = violations.iter().filter(|it| it.is_crash()).filter_map(|it| it.time).min().unwrap_or(0);
-        let has_missed = late.is_some()
-            || evidence.standing().iter().any(|it| it.is_limit())
-            || outcome.results.iter().any(|it| has_outage(it, crash, proposal.test.fail_over()));
-        // The results do not say whether the crash has caused the outage.
-        self.state.account.excused_by_crash += u64::from(has_crash && has_missed && !shown.has_open && !is_cut_short);
-        for report in &evidence.printed {
-            self.state.note_printed(&report.identity, &report.sentence, run, &self.folder)?;
-        }
-        self.thin_out(&mut violations);
-        let is_bearable = task.is_bearable();
-        // The other trials repeat one whose outage or finding is known.
-        let is_new = task.is_drawn() || is_bearable && !matches!(task, Task::Longer(_));
-        match late.filter(|_| is_new && !has_crash && !shown.has_open && !is_cut_short) {
-            Some(_) if is_bearable => self.plan_longer(proposal, outcome),
-            Some(outage) => {
-                let reason = format!("no operation succeeded for {}, until after the load", duration_of(outage));
-                shown.limit = Some((Undecided::Overloaded, reason));
-            }
-            None => {}
-        }
-        match task {
-            Task::Longer(_) if !is_cut_short => {
-                self.end_longer(&proposal.test, outcome);
-                self.note(violations, run)?;
-            }
-            Task::Confirm(state) if !is_cut_short => {
-                self.end_confirmation(*state, !violations.is_empty() || !limits.is_empty());
-                self.note(violations, run)?;
-            }
-            Task::Control(control) => {
-                self.state.controls.extend(shown.obstacle.is_none().then_some(*control));
-                self.note(violations, run)?;
-                self.save()?;
-            }
-            // The share has run out. An interrupted trial neither rules out its faults nor can be repeated exactly.
-            Task::Attempt(number, _) if matches!(shown.obstacle, Some((Undecided::Interrupted, _))) => {
-                self.triage.shrinking.remove(&number);
-                self.note(violations, run)?;
-            }
-            Task::Attempt(number, attempt) if !self.is_ended() => {
-                let first = self.state.findings.iter().find(|it| it.number == number).map(|it| it.first());
-                violations.extend(limits.extract_if(.., |limit| first.is_some_and(|first| first.is_like(limit))));
-                self.add_findings(&violations, &mut shown);
-                self.end_attempt((number, attempt), violations, run)?
-            }
-            Task::Replay { number, .. } => {
-                self.note(violations, run)?;
-                limits = self.end_replay(number, limits, run, &mut shown)?;
-            }
-            _ => self.note(violations, run)?,
-        }
-        let has_served = outcome.results.as_ref().is_some_and(|results| results.aftermath.is_some());
-        self.doubt(limits, (is_bearable, has_served), run, &mut shown)?;
-        Ok(shown.end())
+    // States are built only if the run itself has no violation.
+    let failed_states = if facts.has_crash_states { mem::take(&mut violations) } else { Vec::new() };
+    let judged = Judged {
+        is_judged: shown.obstacle.is_none() || !violations.is_empty(),
+        is_clean: violations.is_empty() && limits.is_empty() && !shown.is_cut_short(),
+        has_crash: violations.iter().any(Observed::is_crash),
+    };
+    shown.add_findings(&violations, facts.accepted);
+    let outage = outage(task, facts, &violations, &shown);
+    if let Some(Outage::ExcusedByLoad(length)) = outage {
+        let reason = format!("no operation succeeded for {}, until after the load", duration_of(length));
+        shown.limit = Some((Undecided::Overloaded, reason));
     }
-
-    /// Notes that a trial has shown these findings.
-    pub(super) fn add_findings(&self, findings: &[Observed], shown: &mut Shown) {
-        shown.has_open |= findings.iter().any(|observed| !self.accepted.covers(observed));
-        shown.has_accepted |= findings.iter().any(|observed| self.accepted.covers(observed));
+    let is_test = !matches!(task, Task::Measure { .. }) || !violations.is_empty();
+    let has_unlisted = thin_out(&mut violations, facts.accepted);
+    let triage = triage_step(task, facts, &shown, &judged);
+    if let (Some(TriageStep::EndAttempt(..)), Some(wanted)) = (&triage, facts.wanted) {
+        // The limit of a finding is confirmed already.
+        violations.extend(limits.extract_if(.., |limit| wanted.is_like(limit)));
+        shown.add_findings(&violations, facts.accepted);
     }
-
-    /// Keeps an undecided trial if it is the first of its kind. `run` is `None` if it has left no folder.
-    fn keep_first(
-        &mut self,
-        kind: Undecided,
-        reason: &str,
-        proposal: &Proposal,
-        run: Option<&Path>,
-    ) -> Result<(), Failure> {
-        let folder = kind.folder(&self.folder);
-        let group = self.state.account.add(kind, 0, reason);
-        if group.reproduce.is_some() || kind == Undecided::Interrupted {
-            return Ok(());
-        }
-        let variant = proposal.test.variant.as_ref().map(|name| format!("in the variant {name}: "));
-        (group.reason, group.reproduce) = (variant.unwrap_or_default() + reason, Some(String::new()));
-        let Proposal { test, faults, .. } = proposal;
-        let round = Round { faults: faults.clone(), length: Duration::from_millis(test.time_limit_ms) };
-        run.map_or(Ok(()), |run| saved::keep_run(run, &folder))?;
-        self.write_test(&folder, reason, test, (&round, 1))
-    }
-
-    /// Adds a trial to the statistics.
-    fn count(&mut self, proposal: &Proposal, outcome: &Outcome) {
-        let (now_s, state) = (self.budget.now_s(), &mut self.state);
-        state.workloads_s += outcome.duration as f64 / 1e9;
-        let (Some(results), Some(_)) = (&outcome.results, &outcome.folder) else { return };
-        if let Some(profile) = state.profile.as_mut().filter(|it| !it.is_simulated && !proposal.test.deterministic) {
-            profile.greatest_rate = profile.greatest_rate.max(rate_of(outcome));
-        }
-        for (name, result) in &results.checkers {
-            *state.judged_by.entry(name.clone()).or_default() += u64::from(judge::is_judged(result));
-        }
-        state.coverage.add(&proposal.faults, results, now_s);
-    }
-
-    /// Counts what a trial has skipped or excused.
-    fn count_gaps(&mut self, evidence: &Evidence, outcome: &Outcome) {
-        let topics = BTreeSet::from_iter(evidence.gaps.iter().filter_map(|gap| match &gap.kind {
-            GapKind::Skipped { topic } => Some(topic.as_str()),
-            _ => None,
-        }));
-        if outcome.exit == Exit::Interrupted && outcome.results.is_none() && !self.is_ended() {
-            self.state.gaps.add(Gap::KilledSimulation, 1);
-        }
-        for topic in topics {
-            self.state.gaps.add(Gap::Skipped { topic: topic.to_owned() }, 1);
-        }
+    let is_repeated = facts.outcome.is_interrupted() && facts.stop.is_some();
+    Decisions {
+        shown,
+        judged,
+        is_test,
+        is_repeated,
+        violations,
+        has_unlisted,
+        failed_states,
+        limits,
+        outage,
+        gaps: gaps(facts),
+        triage,
     }
 }
 
-pub(super) fn evidence_of(outcome: &Outcome, run: &Path) -> Evidence {
-    outcome.results.as_ref().map(|results| Evidence::read(&RunDir::new(run), results)).unwrap_or_default()
+fn obstacle(facts: &Facts<'_>) -> Option<(Undecided, String)> {
+    match Undecided::of(facts.outcome, !facts.proposal.faults.is_empty()) {
+        Some((Undecided::Interrupted, _)) if facts.stop == Some(Stop::FailFast) => {
+            Some((Undecided::Interrupted, "--fail-fast has ended the search".to_owned()))
+        }
+        obstacle => obstacle,
+    }
+}
+
+fn outage(task: &Task, facts: &Facts<'_>, violations: &[Observed], shown: &Shown) -> Option<Outage> {
+    if shown.has_open || shown.is_cut_short() {
+        return None;
+    }
+    let test = &facts.proposal.test;
+    let late = late_service(test, facts.outcome);
+    if violations.iter().any(Observed::is_crash) {
+        let crash = violations.iter().filter(|it| it.is_crash()).filter_map(|it| it.time).min().unwrap_or(0);
+        let has_missed = late.is_some()
+            || facts.evidence.standing().iter().any(|it| it.is_limit())
+            || facts.outcome.results.iter().any(|it| has_outage(it, crash, test.fail_over()));
+        // The results do not say whether the crash has caused the outage.
+        return has_missed.then_some(Outage::ExcusedByCrash);
+    }
+    let length = late?;
+    match task {
+        Task::Longer(_) => None,
+        _ if task.is_bearable() => Some(Outage::NeedsLongerLoad),
+        Task::Explore { .. } => Some(Outage::ExcusedByLoad(length)),
+        // These measure the system, or repeat a trial whose outage or finding is known.
+        _ => None,
+    }
+}
+
+fn triage_step<'a>(task: &'a Task, facts: &Facts<'_>, shown: &Shown, judged: &Judged) -> Option<TriageStep<'a>> {
+    match task {
+        Task::Longer(_) if !shown.is_cut_short() => Some(TriageStep::EndLonger),
+        Task::Confirm(state) if !shown.is_cut_short() => {
+            Some(TriageStep::EndConfirmation { state, has_failed: !judged.is_clean })
+        }
+        Task::Control(control) if shown.obstacle.is_none() => Some(TriageStep::EndControl(control)),
+        // The share has run out. An interrupted trial neither rules out its faults nor can be repeated exactly.
+        Task::Attempt(number, _) if matches!(shown.obstacle, Some((Undecided::Interrupted, _))) => {
+            Some(TriageStep::StopShrinking(*number))
+        }
+        Task::Attempt(number, attempt) if facts.stop.is_none() => Some(TriageStep::EndAttempt(*number, attempt)),
+        Task::Replay { number, .. } => Some(TriageStep::EndReplay(*number)),
+        _ => None,
+    }
+}
+
+fn gaps(facts: &Facts<'_>) -> Vec<Gap> {
+    let topics = BTreeSet::from_iter(facts.evidence.gaps.iter().filter_map(|gap| match &gap.kind {
+        GapKind::Skipped { topic } => Some(topic.clone()),
+        _ => None,
+    }));
+    let mut gaps = Vec::from_iter(topics.into_iter().map(|topic| Gap::Skipped { topic }));
+    if facts.outcome.exit == Exit::Interrupted && facts.outcome.results.is_none() && facts.stop.is_none() {
+        gaps.push(Gap::KilledSimulation);
+    }
+    gaps
 }
 
 /// Returns whether a trial has a long gap in its service after a crash at this time. The rule of availability demands

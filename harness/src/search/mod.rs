@@ -20,6 +20,7 @@ mod comparison;
 mod corpus;
 mod cost;
 mod draw;
+mod ending;
 mod feedback;
 mod first_trials;
 mod functions;

@@ -7,6 +7,7 @@ use super::{
     comparison::Comparison,
     functions::Functions,
     jobs::Jobs,
+    judge::Stop,
     state::{Checkpoint, Gap},
     strategy::Running,
     triage::{Triage, saved},
@@ -209,17 +210,20 @@ impl<'a> Search<'a> {
         for number in Vec::from_iter(unfinished.map(|finding| finding.number)) {
             self.save_first_test(number, 0)?;
         }
-        self.settle(None)?;
+        self.settle(None, None)?;
         self.state.doubts.clone().iter().try_for_each(|doubt| self.begin_replays(doubt))
     }
 
     /// Returns whether the search ends before its budget does.
     pub(super) fn is_ended(&self) -> bool {
-        self.listener.is_interrupted() || self.failure.is_some() || self.is_ended_by_finding()
+        self.stop().is_some()
     }
 
-    pub(super) fn is_ended_by_finding(&self) -> bool {
-        self.variants.first().usual.fail_fast && self.state.has_open_finding()
+    pub(super) fn stop(&self) -> Option<Stop> {
+        if self.variants.first().usual.fail_fast && self.state.has_open_finding() {
+            return Some(Stop::FailFast);
+        }
+        (self.listener.is_interrupted() || self.failure.is_some()).then_some(Stop::Aborted)
     }
 
     pub(super) fn trials_folder(&self) -> PathBuf {

@@ -14,7 +14,7 @@ pub(super) enum Task {
     /// To bring about a crash state that has failed its check.
     Confirm(Box<FailedState>),
     /// To repeat a trial of this source that ended during an outage, with a longer load.
-    Longer(Option<String>),
+    Longer(String),
     /// To shrink or to replay the finding with this number.
     Attempt(u32, Attempt),
     /// To replay an accepted symptom without the nemeses of its entries.

@@ -1,6 +1,10 @@
 //! How each trial of a search has ended: clean, with a finding, or undecided.
 
-use crate::{exit::Exit, series::Outcome};
+use crate::{
+    exit::Exit,
+    search::{Accepted, Observed},
+    series::Outcome,
+};
 use serde::{Deserialize, Serialize};
 use std::{
     collections::BTreeMap,
@@ -74,11 +78,6 @@ impl Undecided {
         }
     }
 
-    /// Returns whether the trial did not run to its end, so that its limits say nothing.
-    pub(in crate::search) fn is_cut_short(self) -> bool {
-        matches!(self, Undecided::Failure | Undecided::Refused | Undecided::Interrupted)
-    }
-
     /// Returns the words that follow `3 trials`.
     pub fn phrase(self) -> &'static str {
         match self {
@@ -125,6 +124,16 @@ pub enum End {
 }
 
 impl Shown {
+    pub fn add_findings(&mut self, findings: &[Observed], accepted: &Accepted) {
+        self.has_open |= findings.iter().any(|observed| !accepted.covers(observed));
+        self.has_accepted |= findings.iter().any(|observed| accepted.covers(observed));
+    }
+
+    /// Returns whether the trial did not run to its end, so that its limits say nothing.
+    pub fn is_cut_short(&self) -> bool {
+        matches!(self.obstacle, Some((Undecided::Failure | Undecided::Refused | Undecided::Interrupted, _)))
+    }
+
     /// Returns the end of the trial. An accepted finding hides nothing else.
     pub fn end(self) -> End {
         match (self.obstacle, self.doubt, self.limit) {

@@ -73,9 +73,6 @@ pub struct State {
     /// The trials that have ended, by their source.
     #[serde(default)]
     pub sources: BTreeMap<String, SourceRow>,
-    /// The source that gets the findings of the trial that is being judged.
-    #[serde(skip)]
-    pub finder: Option<String>,
     /// The crash states that have failed their checks, and those of them that a run has confirmed.
     #[serde(default)]
     pub failed_states: Tally,
@@ -243,7 +240,7 @@ impl State {
     }
 
     /// Adds a violation to its finding. Returns the number of that finding, and the position of the case if it is new.
-    pub(super) fn note(&mut self, observed: Observed, now_s: f64) -> (u32, Option<usize>) {
+    pub(super) fn note(&mut self, observed: Observed, source: Option<&str>, now_s: f64) -> (u32, Option<usize>) {
         // Until a finding is shrunk, any of its nemeses may be the cause.
         let is_open = |it: &Finding| {
             let has_common = !it.first().signature.nemeses.is_disjoint(&observed.signature.nemeses);
@@ -256,7 +253,7 @@ impl State {
         let Some(finding) = known.map(|position| &mut findings[position]) else {
             self.last_number += 1;
             self.findings
-                .push(Finding { source: self.finder.clone(), ..Finding::new(self.last_number, observed, now_s) });
+                .push(Finding { source: source.map(str::to_owned), ..Finding::new(self.last_number, observed, now_s) });
             return (self.last_number, Some(0));
         };
         if finding.position(&observed).is_some() {

@@ -110,8 +110,8 @@ pub fn with(violations: &[Said]) -> Made {
 }
 
 impl Made {
-    /// Writes the files of a run with these faults. Without any, it has one for each nemesis of the test.
-    pub fn run(&self, test: &Test, faults: &[PlannedFault]) -> (Results, RunDir) {
+    /// Returns the results of a run with these faults. Without any, it has one for each nemesis of the test.
+    pub fn results(&self, test: &Test, faults: &[PlannedFault]) -> Results {
         let (obstacles, aftermath) = (self.obstacles.clone(), Some(Aftermath::default()));
         let mut results = Results { obstacles, aftermath, warnings: self.warnings.clone(), ..Results::default() };
         results.stats.operations.entry("write".into()).or_default().insert("ok".into(), 9);
@@ -132,6 +132,12 @@ impl Made {
                 Violation { property: property.to_owned(), summary, explanation, time: None, witness: Witness::None };
             results.checkers.entry(checker.to_owned()).or_insert_with(invalid).violations.push(violation);
         }
+        results
+    }
+
+    /// Writes the files of that run.
+    pub fn run(&self, test: &Test, faults: &[PlannedFault]) -> (Results, RunDir) {
+        let results = self.results(test, faults);
         let run = RunDir::new(test.out.join("run"));
         fs::create_dir_all(run.path()).unwrap();
         replace_json(&run.test(), test).unwrap();
@@ -140,14 +146,8 @@ impl Made {
         (results, run)
     }
 
-    /// Lets the search observe this trial. It had one kill, unless it is a control.
-    pub fn end(&self, search: &mut Search<'_>, task: Task) {
-        search.state.trials += 1;
-        let variant = self.variant.map(str::to_owned);
-        let mut test = Test { out: search.trials_folder(), variant, ..search.variants.first().usual.clone() };
-        test.nemesis.retain(|_| !matches!(task, Task::Control(_)));
-        let (results, _) = self.run(&test, &[]);
-        let outcome = Outcome {
+    pub fn outcome(&self, test: &Test, results: Results) -> Outcome {
+        Outcome {
             workload: test.workload.clone(),
             nemesis: "kill".to_owned(),
             seed: test.seed,
@@ -161,7 +161,17 @@ impl Made {
             reproduce: String::new(),
             folder: None,
             results: self.error.is_none().then(|| Box::new(results)),
-        };
+        }
+    }
+
+    /// Lets the search observe this trial. It had one kill, unless it is a control.
+    pub fn end(&self, search: &mut Search<'_>, task: Task) {
+        search.state.trials += 1;
+        let variant = self.variant.map(str::to_owned);
+        let mut test = Test { out: search.trials_folder(), variant, ..search.variants.first().usual.clone() };
+        test.nemesis.retain(|_| !matches!(task, Task::Control(_)));
+        let (results, _) = self.run(&test, &[]);
+        let outcome = self.outcome(&test, results);
         search.end_trial(task, &Proposal::new("", (test, Vec::new())), &outcome, Cost::default()).unwrap();
     }
 

@@ -16,6 +16,7 @@ use crate::{
 };
 use std::{rc::Rc, time::Duration};
 
+#[derive(Clone)]
 pub(in crate::search) struct FailedState {
     pub source: String,
     /// The trial that has built the state.
@@ -28,30 +29,24 @@ pub(in crate::search) struct FailedState {
 }
 
 impl Search<'_> {
-    /// Moves the violations in the crash states of a trial from the list to those that wait for a run.
+    /// Lets the crash states with these violations, and those whose check has hung, wait for a run.
     pub(in crate::search) fn note_failed_states(
         &mut self,
-        task: &Task,
         proposal: &Proposal,
         recording: &Recording,
-        violations: &mut Vec<Observed>,
+        violations: Vec<Observed>,
+        source: &str,
     ) {
         let state_at =
             |time: Option<u64>| recording.states.iter().rfind(|it| it.checked_at.is_some() && it.checked_at <= time);
-        // States are built only if the run has no violation.
-        let has_walked = !recording.states.is_empty();
-        let of_states = if has_walked { std::mem::take(violations) } else { Vec::new() };
-        if !task.is_drawn() || !has_walked {
-            return;
-        }
         let last = recording.states.iter().rfind(|state| state.checked_at.is_some());
-        let failed = of_states.into_iter().filter_map(|it| Some((state_at(it.time).or(last)?, Some(it))));
+        let failed = violations.into_iter().filter_map(|it| Some((state_at(it.time).or(last)?, Some(it))));
         let hung = recording.states.iter().filter(|state| state.has_hung).map(|state| (state, None));
         let walk = Rc::new(proposal.clone());
         for (state, observed) in failed.chain(hung) {
             if !observed.as_ref().is_some_and(|observed| self.has_found(observed, state.crash)) {
                 let failed = FailedState {
-                    source: self.finder_of(task, &proposal.test),
+                    source: source.to_owned(),
                     walk: Rc::clone(&walk),
                     state: state.clone(),
                     observed,

@@ -1,7 +1,7 @@
 //! How a violation becomes a finding: it is compared with the known ones, saved, shrunk and replayed.
 
 use crate::search::{
-    Attempt, Case, Observed, Reduction, Search,
+    Accepted, Attempt, Case, Observed, Reduction, Search,
     triage::{
         limits::LONG_FAIL_OVERS,
         saved::{self, trial},
@@ -31,6 +31,13 @@ const LAST_TRIALS: f64 = 2.5;
 pub const MESSAGES_MAX: usize = 100;
 pub(in crate::search) const ACCEPTED_MAX: usize = 3;
 
+/// A run, and the source of trials for which its new findings count.
+#[derive(Clone, Copy)]
+pub(in crate::search) struct SourcedRun<'a> {
+    pub folder: &'a Path,
+    pub source: Option<&'a str>,
+}
+
 /// A finding while it is shrunk and replayed.
 pub(in crate::search) struct Shrinking {
     test: Test,
@@ -46,28 +53,28 @@ fn never_begun(round: &Round, folder: &Path) -> Vec<usize> {
     (0..round.faults.len()).filter(|position| is_skipped(&round.faults[*position])).collect()
 }
 
-impl Search<'_> {
-    /// Leaves out the lines and messages of a trial that are too many to list.
-    pub(in crate::search) fn thin_out(&mut self, violations: &mut Vec<Observed>) {
-        let (mut open, mut of_entries) = (0, BTreeMap::<usize, usize>::new());
-        violations.retain(|observed| {
-            if !observed.identity.has_message() {
-                return true;
-            }
-            let counts = self.accepted.covering(observed).into_iter();
-            let least = counts.map(|entry| *of_entries.entry(entry).and_modify(|it| *it += 1).or_insert(1)).min();
-            open += usize::from(least.is_none());
-            least.map_or(open <= MESSAGES_MAX, |count| count <= ACCEPTED_MAX)
-        });
-        self.state.account.with_unlisted += u64::from(open > MESSAGES_MAX);
-    }
+/// Leaves out the lines and messages of a trial that are too many to list. Returns whether any of them is not accepted.
+pub(in crate::search) fn thin_out(violations: &mut Vec<Observed>, accepted: &Accepted) -> bool {
+    let (mut open, mut of_entries) = (0, BTreeMap::<usize, usize>::new());
+    violations.retain(|observed| {
+        if !observed.identity.has_message() {
+            return true;
+        }
+        let counts = accepted.covering(observed).into_iter();
+        let least = counts.map(|entry| *of_entries.entry(entry).and_modify(|it| *it += 1).or_insert(1)).min();
+        open += usize::from(least.is_none());
+        least.map_or(open <= MESSAGES_MAX, |count| count <= ACCEPTED_MAX)
+    });
+    open > MESSAGES_MAX
+}
 
+impl Search<'_> {
     /// Counts the violations of a run. Each new symptom keeps the run.
-    pub(in crate::search) fn note(&mut self, violations: Vec<Observed>, run: &Path) -> Result<(), Failure> {
+    pub(in crate::search) fn note(&mut self, violations: Vec<Observed>, run: SourcedRun<'_>) -> Result<(), Failure> {
         let (mut counted, now_s) = (BTreeSet::new(), self.budget.now_s());
         for observed in violations {
             let summary = observed.summary.clone();
-            let (number, position) = self.state.note(observed, now_s);
+            let (number, position) = self.state.note(observed, run.source, now_s);
             let finding = self.state.finding(number);
             finding.trials += u64::from(counted.insert(number));
             let Some(position) = position else { continue };
@@ -79,7 +86,7 @@ impl Search<'_> {
                 ),
             };
             self.say(&line);
-            self.keep_run(run, number, position)?;
+            self.keep_run(run.folder, number, position)?;
             self.save_first_test(number, position)?;
             self.join(number)?;
         }
@@ -183,7 +190,7 @@ impl Search<'_> {
         &mut self,
         (number, attempt): (u32, Attempt),
         mut violations: Vec<Observed>,
-        run: &Path,
+        run: SourcedRun<'_>,
     ) -> Result<(), Failure> {
         // The finding may have turned out to be another one meanwhile.
         let Some(mut shrinking) = self.triage.shrinking.remove(&number) else { return self.note(violations, run) };
@@ -192,7 +199,7 @@ impl Search<'_> {
         let shown = shown.min_by_key(|it| !it.is_like(&first));
         let (shown, is_replay) = (shown.cloned(), attempt.is_replay);
         if let (true, Some(shown)) = (reduction.end(attempt, shown.is_some()), shown) {
-            self.replace_first(number, shown, run)?;
+            self.replace_first(number, shown, run.folder)?;
         }
         let finding = self.state.finding(number);
         let is_news = !mem::replace(&mut finding.is_shrunk, reduction.is_shrunk()) && finding.is_shrunk;

@@ -6,7 +6,10 @@ use crate::search::{
     budget::TRIAL_PARTS,
     episode_at,
     state::{Doubt, Shown, Undecided},
-    triage::saved::{self, trial},
+    triage::{
+        SourcedRun,
+        saved::{self, trial},
+    },
 };
 use crate::{
     checker::{AvailabilityRule, Checker, Results},
@@ -19,7 +22,7 @@ use crate::{
     store::{RunDir, read_json},
     test::Test,
 };
-use std::{fs, path::Path, time::Duration};
+use std::{fs, time::Duration};
 
 /// The number of replays in which a missed limit has to come back, each with no other trial beside it.
 const ALONE: u32 = 2;
@@ -69,7 +72,7 @@ impl Search<'_> {
         &mut self,
         limits: Vec<Observed>,
         (is_bearable, has_served): (bool, bool),
-        run: &Path,
+        run: SourcedRun<'_>,
         shown: &mut Shown,
     ) -> Result<(), Failure> {
         // No load explains a cluster or a node that does not come back after it.
@@ -78,7 +81,7 @@ impl Search<'_> {
         shown.limit =
             excused.first().map(|limit| (Undecided::Overloaded, limit.summary.clone())).or(shown.limit.take());
         let (known, limits): (Vec<_>, Vec<_>) = limits.into_iter().partition(|limit| self.is_known(limit));
-        self.add_findings(&known, shown);
+        shown.add_findings(&known, &self.accepted);
         self.note(known, run)?;
         let Some(first) = limits.first() else { return Ok(()) };
         if self.state.doubts.len() >= DOUBTS_MAX && self.state.has_open_finding() {
@@ -93,11 +96,11 @@ impl Search<'_> {
             limits,
             is_after_load,
             trials: 0,
-            source: self.state.finder.clone(),
+            source: run.source.map(str::to_owned),
             reproduce: String::new(),
         };
         let folder = doubt.folder(&self.folder);
-        saved::keep_run(run, &folder)?;
+        saved::keep_run(run.folder, &folder)?;
         let (test, round) = self.recorded(&folder)?;
         self.write_test(&folder, &head, &test, (&round, 1))?;
         self.say(&format!("a limit was missed, and replays have to confirm that: {}", doubt.reason()));
@@ -179,7 +182,7 @@ impl Search<'_> {
         &mut self,
         number: u32,
         limits: Vec<Observed>,
-        run: &Path,
+        run: SourcedRun<'_>,
         shown: &mut Shown,
     ) -> Result<Vec<Observed>, Failure> {
         let position = self.state.doubts.iter().position(|doubt| doubt.number == number);
@@ -187,7 +190,7 @@ impl Search<'_> {
             return Ok(limits);
         };
         // The doubt stays, without further replays.
-        if shown.obstacle.as_ref().is_some_and(|(kind, _)| kind.is_cut_short()) {
+        if shown.is_cut_short() {
             return Ok(limits);
         }
         let doubt = &self.state.doubts[position];
@@ -220,13 +223,13 @@ impl Search<'_> {
             (replays.shown, shown.doubt) = (replays.shown + 1, Some(number));
         } else {
             let last = self.state.last_number;
-            self.add_findings(&again, shown);
+            shown.add_findings(&again, &self.accepted);
             self.note(again, run)?;
             for finding in self.state.findings.iter_mut().filter(|finding| finding.number > last) {
                 finding.replays = (replays.shown == ALONE).then_some(Rate { shown: ALONE, trials: ALONE });
                 finding.is_shrunk = replays.rounds.len() > 1 || finding.first().signature.nemeses.len() <= 1;
             }
-            self.settle(Some(number))?;
+            self.settle(Some(number), run.source)?;
             return Ok(others);
         }
         self.triage.replays.insert(number, replays);
@@ -247,14 +250,15 @@ impl Search<'_> {
     }
 
     /// Ends the doubt that is confirmed, and those whose limits are known by now. Their trials have shown findings.
-    pub(in crate::search) fn settle(&mut self, confirmed: Option<u32>) -> Result<(), Failure> {
+    pub(in crate::search) fn settle(&mut self, confirmed: Option<u32>, source: Option<&str>) -> Result<(), Failure> {
         let (settled, open): (Vec<_>, Vec<_>) = (self.state.doubts.iter().cloned())
             .partition(|it| Some(it.number) == confirmed || it.limits.iter().all(|limit| self.is_known(limit)));
         self.state.doubts = open;
         for doubt in &settled {
             self.state.account.with_finding += doubt.trials;
             let known = doubt.limits.iter().filter(|limit| self.is_known(limit));
-            self.note(known.cloned().collect(), &doubt.folder(&self.folder).join(saved::RUN))?;
+            let folder = &doubt.folder(&self.folder).join(saved::RUN);
+            self.note(known.cloned().collect(), SourcedRun { folder, source })?;
         }
         self.forget(&settled)
     }

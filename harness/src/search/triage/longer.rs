@@ -26,7 +26,12 @@ pub(in crate::search) fn late_service(test: &Test, outcome: &Outcome) -> Option<
 }
 
 impl Search<'_> {
-    pub(in crate::search) fn plan_longer(&mut self, Proposal { test, faults, .. }: &Proposal, outcome: &Outcome) {
+    pub(in crate::search) fn plan_longer(
+        &mut self,
+        Proposal { test, faults, .. }: &Proposal,
+        outcome: &Outcome,
+        source: &str,
+    ) {
         let Some(results) = outcome.results.as_ref().filter(|_| !self.state.has_open_finding()) else { return };
         let healed = results.faults.iter().filter_map(|fault| fault.healed).max().unwrap_or(0);
         self.state.gaps.add(Gap::LateOutage, 1);
@@ -34,7 +39,7 @@ impl Search<'_> {
             let length =
                 Duration::from_millis(test.time_limit_ms.max(healed / 1_000_000)) + test.fail_over() * LONG_FAIL_OVERS;
             let trial = saved::trial(test, &Round { faults: faults.clone(), length }, 1);
-            self.triage.longer.push((trial, self.state.finder.clone()));
+            self.triage.longer.push((trial, source.to_owned()));
         }
     }
 

@@ -26,6 +26,7 @@ pub(super) use failed_states::FailedState;
 #[cfg(test)]
 pub(super) use findings::ACCEPTED_MAX;
 pub use findings::MESSAGES_MAX;
+pub(super) use findings::{SourcedRun, thin_out};
 pub(super) use longer::late_service;
 pub use observed::Observed;
 pub use printed::{PRINTED_MAX, printed_folder};
@@ -46,7 +47,7 @@ pub(super) struct Triage {
     replays: BTreeMap<u32, Replays>,
     failed_states: Vec<FailedState>,
     /// The trials that ended during an outage, each with a longer load and with its source.
-    longer: Vec<(Proposal, Option<String>)>,
+    longer: Vec<(Proposal, String)>,
     /// The controls that have begun, or did not fit into the budget.
     tried_controls: Vec<Control>,
 }
