@@ -10,7 +10,7 @@ use crate::{
     checker::Results,
     store::{RunDir, read_json},
     test::Test,
-    verdict::Evidence,
+    verdict::{Evidence, Topic},
 };
 use std::path::Path;
 
@@ -77,7 +77,8 @@ fn gap_with_names(sentence: &str) -> Gap {
     } else if let Some((file, _)) = sentence.split_once(" got no breakpoints: ") {
         Gap::NoBreakpoints { file: file.to_owned() }
     } else {
-        Gap::Remark
+        // No version has let its exit code depend on any other sentence.
+        Gap::Skipped { topic: Topic::of_earlier(sentence) }
     }
 }
 

@@ -1,17 +1,17 @@
 //! The checks that a search has left out, each with the number of its trials.
 
 use super::earlier;
-use crate::verdict::Identity;
+use crate::verdict::{Identity, Topic};
 use serde::{Deserialize, Serialize};
 use simulator::Observations;
 use std::{collections::BTreeMap, fmt};
 
-/// Stored searches have the names of the variants and of their fields.
+/// Stored searches have the names of the variants and of their fields. `Unknown` is a kind of a later version, which may
+/// stand for a bug.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "kebab-case")]
 pub(in crate::search) enum Gap {
     UnconfirmedState,
-    /// There is no identity if a check did not end.
     RefutedState {
         identity: Option<Identity>,
     },
@@ -34,13 +34,9 @@ pub(in crate::search) enum Gap {
     ChosenSources {
         sources: Vec<String>,
     },
-    /// A gap in the evidence of a single trial.
     Skipped {
-        topic: String,
+        topic: Topic,
     },
-    /// A sentence that was stored without a kind, and on which no version's exit code depends.
-    Remark,
-    /// A kind of a later version, with its fields. It may stand for a bug, so the search proves nothing.
     #[serde(untagged)]
     Unknown(serde_json::Map<String, serde_json::Value>),
 }
@@ -74,7 +70,7 @@ impl fmt::Display for Gap {
                 &format!("--sources was given, and only these had a trial: {}", sources.join(", "))
             }
             Gap::Skipped { topic } => &topic.to_string(),
-            Gap::Remark | Gap::Unknown(_) => "something was not checked",
+            Gap::Unknown(_) => "something was not checked",
         };
         f.write_str(sentence)
     }
@@ -121,8 +117,8 @@ impl Gaps {
     /// A gap keeps its first sentence.
     pub(in crate::search) fn add_with_sentence(&mut self, gap: Gap, trials: u64, sentence: String) {
         match self.rows.iter_mut().find(|row| row.gap == gap) {
-            Some(row) if gap != Gap::Remark => row.trials += trials,
-            _ => self.rows.push(Row { gap, trials, sentence }),
+            Some(row) => row.trials += trials,
+            None => self.rows.push(Row { gap, trials, sentence }),
         }
     }
 

@@ -34,7 +34,7 @@ fn each_stored_wording_of_a_gap_keeps_its_exit_code_and_its_remark() {
         ("the simulation took too much CPU time, and was cut short", "cut-short", 4),
         ("the given settings ruled out crash points and scenarios", "points-ruled-out", 0),
         ("sh was not searched for races: it is an interpreter, a runtime or a shell", "foreign-program", 0),
-        ("other words", "remark", 0),
+        ("other words", "skipped", 0),
     ] {
         let merged = merged_after(|file| file["unchecked"] = json!({sentence: 1}));
         assert_eq!(merged.ends().0, exit, "{sentence}");
