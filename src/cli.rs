@@ -1,10 +1,12 @@
 //! The options of the commands, as clap reads them.
 
 use clap::{Args, ValueEnum};
-use harness::{checker::Budget, disk::FileSystem, exit::Exit, nemesis::Targets, series::Slice, test::NetworkKind};
 use node::server::ByteSize;
 use plan::{TestOptions, config::Span};
 use std::{fmt, path::PathBuf, str::FromStr};
+use whitewater_engine::nemesis::Targets;
+use whitewater_model::{checker::Budget, disk::FileSystem, exit::Exit, test::NetworkKind};
+use whitewater_search::series::Slice;
 
 /// Options of `test`: those of a test, and those that compare it with an older program.
 #[derive(Debug, Args)]

@@ -9,7 +9,7 @@
 //! ```
 
 #[macro_use(eprintln)]
-extern crate harness;
+extern crate whitewater_model;
 
 mod cli;
 mod commands;
@@ -18,7 +18,7 @@ mod out_of_memory;
 mod program;
 mod rust_test;
 
-use harness::exit::{self, Failure};
+use whitewater_model::exit::{self, Failure};
 
 #[doc(hidden)]
 pub use out_of_memory::Reporting;

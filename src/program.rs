@@ -12,7 +12,7 @@ use std::{ffi::OsString, path::Path};
 
 /// Runs the program with the arguments of this process, and returns its exit code.
 pub fn run() -> u8 {
-    harness::machine::keep_exit_codes();
+    whitewater_model::machine::keep_exit_codes();
     // A panic is an error of the harness, and must never look like a verdict.
     let parse = || Cli::from_arg_matches(&command().try_get_matches_from(arguments())?);
     let outcome = std::panic::catch_unwind(|| match parse() {

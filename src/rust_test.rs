@@ -26,7 +26,7 @@ const IS_PROGRAM: &str = "WHITEWATER_IS_THIS_PROGRAM";
 pub fn test(options: &str) {
     let test = || {
         let mut command = Command::new(env::current_exe()?);
-        command.arg("test").args(harness::shell::split(options)).env(IS_PROGRAM, "1");
+        command.arg("test").args(whitewater_model::shell::split(options)).env(IS_PROGRAM, "1");
         // The command that repeats the test is not one of the package.
         command.env_remove("CARGO").output()
     };

@@ -1,14 +1,10 @@
 //! A benchmark client's connection. Requests are encoded once, so that the client itself costs little processor time.
 
 use crate::{CallError, Target};
-use harness::client::{
-    Reply, ReplyReader,
-    grpc::{Channel, fields, put_bytes},
-};
 use serde::Serialize;
 use std::{
-    fmt, io,
-    io::Write as _,
+    fmt,
+    io::{self, Write as _},
     net::SocketAddr,
     ops::Range,
     time::{Duration, Instant},
@@ -17,6 +13,8 @@ use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::TcpStream,
 };
+use whitewater_engine::client::{Reply, ReplyReader};
+use whitewater_systems::protocol::grpc::{Channel, fields, put_bytes};
 
 /// The number of digits in a key. All keys have the same length. They are numbered from 0, and callers use at most
 /// 99,999,999 of them: this is the limit of `--keys` of `bench restart`.

@@ -1,10 +1,10 @@
 //! Generates valid histories of watches, leases and jobs. Each repeats a round of four operations that overlap.
 
-use harness::{
+use serde_json::{Value, json};
+use whitewater_model::{
     checker::Record,
     history::{Operation, Outcome},
 };
-use serde_json::{Value, json};
 
 /// The time between two events.
 const STEP_NS: u64 = 1_000_000;

@@ -2,11 +2,9 @@
 //! how many round trips a commit takes.
 
 use crate::{BenchError, RunningCluster};
-use harness::{
-    history::Link,
-    net::{Distribution, Rule, RuleId},
-};
 use std::time::Duration;
+use whitewater_engine::net::{Distribution, Rule, RuleId};
+use whitewater_model::history::Link;
 
 impl RunningCluster {
     /// Returns the current followers, in the order of their names.

@@ -6,7 +6,6 @@
 //! some of the servers also cannot win because their logs are too short, which makes its elections harder than these.
 
 use crate::{BenchError, CallError, Connection, Operation, Target};
-use harness::{cluster::Cluster, seed, store::RunDir, system::raft::RaftSystem, test::Test};
 use rand::{RngExt, rngs::Xoshiro256PlusPlus};
 use std::{
     net::SocketAddr,
@@ -17,6 +16,9 @@ use tokio::{
     task::JoinSet,
     time::{sleep, timeout},
 };
+use whitewater_engine::cluster::Cluster;
+use whitewater_model::{seed, store::RunDir, test::Test};
+use whitewater_systems::raft::RaftSystem;
 
 /// The time limit for the restarted cluster to agree on a leader and to catch up.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(60);

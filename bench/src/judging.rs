@@ -1,7 +1,10 @@
 //! Measures how long the linearizability checker takes for a generated history. The operations are already in memory in
 //! the checker's own form, so the time to read a file is not included.
 
-use harness::{
+use rustc_hash::FxHashMap;
+use serde_json::Value;
+use std::time::{Duration, Instant};
+use whitewater_model::{
     checker::{
         Budget, Verdict,
         linearizability::{Decision, decide_register},
@@ -11,9 +14,6 @@ use harness::{
     parallel,
     synthetic::{Action, Recipe, Step, Synthetic},
 };
-use rustc_hash::FxHashMap;
-use serde_json::Value;
-use std::time::{Duration, Instant};
 
 struct Key {
     number: usize,

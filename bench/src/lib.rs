@@ -14,7 +14,7 @@
 //! The clients are tasks of a `tokio::task::LocalSet`, so measurements of a cluster must run in one.
 
 #[macro_use(eprintln)]
-extern crate harness;
+extern crate whitewater_model;
 
 mod connection;
 mod coordination;
@@ -39,11 +39,9 @@ pub use restart::Restart;
 pub use running_cluster::{ClusterSetup, RunningCluster, Target, Wiring};
 pub use transactions::{TransactionRecipe, transactions};
 
-use harness::{
-    client::{Garbled, grpc},
-    world::WorldError,
-};
 use std::{io, net::SocketAddr, time::Duration};
+use whitewater_engine::{client::Garbled, world::WorldError};
+use whitewater_systems::protocol::grpc;
 
 /// The reason why a measurement failed.
 #[derive(Debug, thiserror::Error)]
@@ -112,7 +110,7 @@ pub enum CallError {
     Etcd(#[from] grpc::CallError),
 }
 
-impl From<BenchError> for harness::exit::Failure {
+impl From<BenchError> for whitewater_model::exit::Failure {
     fn from(error: BenchError) -> Self {
         Self::trouble(error)
     }

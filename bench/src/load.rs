@@ -1,7 +1,6 @@
 //! A closed loop of clients: each sends its next request as soon as it has the last reply.
 
 use crate::{BenchError, Connection, Operation, RunningCluster, cpu_time, running_cluster::Connector};
-use harness::seed;
 use hdrhistogram::Histogram;
 use rand::RngExt;
 use serde::Serialize;
@@ -11,6 +10,7 @@ use std::{
     time::{Duration, Instant},
 };
 use tokio::{task::JoinSet, time::sleep};
+use whitewater_model::seed;
 
 /// The time that a client waits after an error, so that errors do not increase the load on a cluster in trouble.
 const AFTER_ERROR: Duration = Duration::from_millis(10);

@@ -3,13 +3,13 @@
 //! The node that crashes is a follower, so that the time does not include an election.
 
 use crate::{BenchError, CallError, Connection, Operation, RunningCluster};
-use harness::memory::resident_bytes;
 use serde::Serialize;
 use std::{
     io,
     time::{Duration, Instant},
 };
 use tokio::time::{sleep, timeout};
+use whitewater_model::memory::resident_bytes;
 
 /// The time limit for a restarted node to serve again.
 const RESTART_TIMEOUT: Duration = Duration::from_secs(600);

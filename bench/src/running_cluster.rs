@@ -1,15 +1,6 @@
 //! A running cluster, filled with data, that measurements can be made on.
 
 use crate::{BenchError, CallError, Connection, Operation, cpu_time};
-use harness::{
-    cluster::Cluster,
-    net::ProxyThread,
-    seed,
-    store::RunDir,
-    system::{System, etcd::EtcdSystem, raft::RaftSystem},
-    test::Test,
-    world::sandbox::Served,
-};
 use rand::Rng;
 use std::{
     cell::Cell,
@@ -18,6 +9,9 @@ use std::{
     time::{Duration, Instant},
 };
 use tokio::{task::JoinSet, time::sleep};
+use whitewater_engine::{cluster::Cluster, net::ProxyThread, system::System, world::sandbox::Served};
+use whitewater_model::{seed, store::RunDir, test::Test};
+use whitewater_systems::{etcd::EtcdSystem, raft::RaftSystem};
 
 /// The number of clients that write all keys at the start.
 const LOADERS: u32 = 64;

@@ -3,7 +3,9 @@
 //! effect.
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
-use harness::{
+use rand::{RngExt, rngs::Xoshiro256PlusPlus};
+use serde_json::Value;
+use whitewater_model::{
     checker::transactions::{
         KeyType,
         history::{History, NEVER, Op},
@@ -11,8 +13,6 @@ use harness::{
     history::{Outcome, ProcessId},
     seed,
 };
-use rand::{RngExt, rngs::Xoshiro256PlusPlus};
-use serde_json::Value;
 
 /// The maximum number of operations in a transaction.
 const OPERATIONS_MAX: usize = 4;

@@ -58,78 +58,142 @@
 //!
 //! A violation is a result, not an error. The run's files are in the folder `runs`, where `whitewater explain` reads them.
 
-mod as_text;
 #[doc(hidden)]
-pub mod assertions;
-mod binaries;
-#[doc(hidden)]
-pub mod cause;
-pub mod client;
-#[doc(hidden)]
-pub mod cluster;
-#[doc(hidden)]
-pub mod control;
-mod crash;
-#[doc(hidden)]
-pub mod doctor;
-pub mod exit;
-pub mod generator;
-mod mask;
-mod monitor;
-mod nearest;
-pub mod nemesis;
-#[doc(hidden)]
-pub mod net;
-pub mod outcome;
-#[doc(hidden)]
-pub mod points;
-pub mod runner;
-#[doc(hidden)]
-pub mod search;
-#[doc(hidden)]
-pub mod series;
-#[doc(hidden)]
-pub mod shell;
-#[doc(hidden)]
-pub mod shrink;
-#[doc(hidden)]
-pub mod simulation;
-#[doc(hidden)]
-pub mod source_lines;
-pub mod span;
-#[doc(hidden)]
-pub mod statistics;
-pub mod store;
-mod symptom;
-pub mod system;
-pub mod test;
-#[doc(hidden)]
-pub mod timeline;
-#[doc(hidden)]
-pub mod verdict;
-#[doc(hidden)]
-pub mod words;
-pub mod workload;
-#[doc(hidden)]
-pub mod world;
-
-#[doc(hidden)]
-pub use mask::plain;
-#[doc(hidden)]
-pub use nearest::{nearest, similar};
-pub use whitewater_checker::{self as checker, history, seed, synthetic};
-#[doc(hidden)]
-pub use whitewater_checker::{memory, number, parallel};
-#[doc(hidden)]
-pub use whitewater_machine::{clock, disk, future, launch, machine, output_times, own_failure, program};
-use whitewater_machine::{copy, lock, mounts, output, pattern, threads, view};
-
-/// Replaces the standard macro, which panics if standard error cannot be written. That must not end a run.
-#[doc(hidden)]
-#[macro_export]
-macro_rules! eprintln {
-    ($($text:tt)*) => {{
-        use std::io::Write as _;
-        let _ = writeln!(std::io::stderr(), $($text)*);
-    }};
+pub mod assertions {
+    pub use whitewater_engine::assertions::*;
 }
+
+#[doc(hidden)]
+pub mod cause {
+    pub use whitewater_explain::cause::*;
+}
+
+pub mod client {
+    pub use whitewater_engine::client::*;
+    pub use whitewater_systems::protocol::*;
+}
+
+#[doc(hidden)]
+pub mod cluster {
+    pub use whitewater_engine::cluster::*;
+}
+
+#[doc(hidden)]
+pub mod control {
+    pub use whitewater_search::control::*;
+}
+
+#[doc(hidden)]
+pub mod doctor {
+    pub use whitewater_systems::doctor::*;
+}
+
+pub mod exit {
+    pub use whitewater_model::exit::*;
+}
+
+pub mod generator {
+    pub use whitewater_model::generator::*;
+}
+
+pub mod nemesis {
+    pub use whitewater_engine::nemesis::*;
+}
+
+#[doc(hidden)]
+pub mod net {
+    pub use whitewater_engine::net::*;
+}
+
+pub mod outcome {
+    pub use whitewater_model::outcome::*;
+}
+
+#[doc(hidden)]
+pub mod points {
+    pub use whitewater_engine::points::*;
+}
+
+pub mod runner {
+    pub use whitewater_engine::runner::*;
+}
+
+#[doc(hidden)]
+pub mod search {
+    pub use whitewater_search::search::*;
+}
+
+#[doc(hidden)]
+pub mod series {
+    pub use whitewater_search::series::*;
+}
+
+#[doc(hidden)]
+pub mod shell {
+    pub use whitewater_model::shell::*;
+}
+
+#[doc(hidden)]
+pub mod shrink {
+    pub use whitewater_search::shrink::*;
+}
+
+#[doc(hidden)]
+pub mod simulation {
+    pub use whitewater_engine::simulation::*;
+}
+
+#[doc(hidden)]
+pub mod source_lines {
+    pub use whitewater_explain::source_lines::*;
+}
+
+pub mod span {
+    pub use whitewater_model::span::*;
+}
+
+#[doc(hidden)]
+pub mod statistics {
+    pub use whitewater_model::statistics::*;
+}
+
+pub mod store {
+    pub use whitewater_model::store::*;
+}
+
+pub mod system {
+    pub use whitewater_engine::system::*;
+    pub use whitewater_systems::{described, etcd, maelstrom, nats, raft, redis_sentinel, zookeeper};
+}
+
+pub mod test {
+    pub use whitewater_model::test::*;
+}
+
+#[doc(hidden)]
+pub mod timeline {
+    pub use whitewater_explain::timeline::*;
+}
+
+#[doc(hidden)]
+pub mod verdict {
+    pub use whitewater_model::verdict::*;
+}
+
+#[doc(hidden)]
+pub mod words {
+    pub use whitewater_model::words::*;
+}
+
+pub mod workload {
+    pub use whitewater_engine::workload::*;
+}
+
+#[doc(hidden)]
+pub mod world {
+    pub use whitewater_engine::world::*;
+}
+
+pub use whitewater_model::{checker, history, seed, synthetic};
+#[doc(hidden)]
+pub use whitewater_model::{clock, disk, future, machine, memory, nearest, number, parallel, program};

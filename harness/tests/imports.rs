@@ -1,61 +1,47 @@
 //! Holds the structure of the sources: which module may import which, and where the knowledge of one protocol and of one
 //! system may stand. Only code is read, not comments and not tests.
 
-use harness::nemesis::FAMILIES;
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs,
     path::{Path, PathBuf},
 };
+use whitewater_engine::nemesis::FAMILIES;
 
-/// Modules that import nothing but each other, and that every module of the harness may use.
-const HELPERS: &str = "as_text copy crash future launch lock machine mask memory mounts nearest number output output_times own_failure parallel pattern program seed shell span statistics threads view words";
-
-/// The modules of the harness, each with those that it may import besides the helpers. A module stands after all that it
-/// may import, so there are no cycles.
-const HARNESS: &[(&str, &str)] = &[
-    ("history", ""),
-    ("clock", ""),
-    ("disk", ""),
-    ("test", "disk"),
-    ("generator", "history test"),
-    ("outcome", "history"),
-    ("net", "history test"),
-    ("checker", "history test"),
-    ("exit", "checker"),
-    ("client", "history net outcome"),
-    ("store", "checker history outcome test"),
-    ("timeline", "client history net outcome store"),
-    ("points", "disk history net store test"),
-    ("assertions", "checker disk store"),
-    ("monitor", "checker client history net store test"),
-    ("world", "clock disk history net store test"),
-    ("system", "assertions checker client disk history net outcome store test"),
-    ("symptom", "checker exit"),
-    ("verdict", "checker exit history store symptom system test"),
-    ("cluster", "assertions client clock disk history monitor net points store system test verdict world"),
-    ("workload", "checker client generator history outcome test"),
-    ("nemesis", "clock cluster disk history net points system test world"),
-    ("cause", "checker disk verdict"),
-    (
-        "runner",
-        "assertions checker client cluster disk exit generator history nemesis net outcome points store system test timeline verdict workload world",
-    ),
+/// The modules of the engine, each with those that it may import. A module stands after all that it may import, so there
+/// are no cycles. Cargo holds the direction between crates.
+const ENGINE: &[(&str, &str)] = &[
+    ("assertions", ""),
     ("binaries", ""),
-    ("simulation", "assertions binaries checker disk exit nemesis runner store system test timeline verdict world"),
-    ("source_lines", "binaries simulation store"),
-    (
-        "doctor",
-        "checker client clock cluster exit history nemesis outcome runner simulation store system test verdict workload world",
-    ),
-    ("series", "checker exit history nemesis store symptom test"),
-    ("shrink", "checker exit nemesis series store symptom system test verdict"),
-    ("control", "checker exit history nemesis runner shrink store test verdict"),
-    (
-        "search",
-        "checker disk exit history nemesis points runner series shrink simulation source_lines store system test verdict",
-    ),
+    ("net", ""),
+    ("client", "net"),
+    ("marks", "client"),
+    ("points", "net"),
+    ("monitor", "client net"),
+    ("world", "net"),
+    ("system", "client net"),
+    ("cluster", "assertions client monitor net points system world"),
+    ("workload", "client"),
+    ("nemesis", "cluster net points system world"),
+    ("runner", "assertions client cluster marks nemesis net points system workload world"),
+    ("simulation", "assertions binaries marks nemesis runner system world"),
 ];
+
+/// The modules of the model that import nothing but each other, and that all others may use.
+const MODEL_HELPERS: &str = "as_text crash log_rules mask nearest shell span statistics words";
+
+const MODEL: &[(&str, &str)] = &[
+    ("test", ""),
+    ("generator", "test"),
+    ("outcome", ""),
+    ("exit", ""),
+    ("store", "outcome test"),
+    ("symptom", "exit"),
+    ("verdict", "exit store symptom test"),
+];
+
+const SEARCH: &[(&str, &str)] =
+    &[("series", ""), ("shrink", "series"), ("control", "shrink"), ("search", "series shrink")];
 
 /// The modules of the machine that import nothing but each other, and that all others may use.
 const MACHINE_HELPERS: &str = "copy future history launch lock machine mounts output output_times own_failure pattern power program seed threads view";
@@ -74,7 +60,7 @@ const NODE: &[(&str, &str)] = &[
     ("server", "allocator crash_point kv raft storage transport"),
 ];
 
-/// The modules of the command line, each with those that it may import. `exit` and `Failure` are those of the harness.
+/// The modules of the command line, each with those that it may import.
 const COMMAND_LINE: &[(&str, &str)] = &[
     ("cli", ""),
     ("interrupt", ""),
@@ -115,11 +101,23 @@ const OWN_TEXTS: &[&str] = &[
     ".log\"",
 ];
 const OWN_TEXTS_ALLOWED_IN: &[&str] =
-    &["harness/src/client/resp", "harness/src/system/raft", "harness/src/system/redis_sentinel"];
+    &["harness/engine/src/client/resp", "harness/systems/src/raft", "harness/systems/src/redis_sentinel"];
 
 /// The sources of all crates but the node.
-const CRATES: [&str; 8] =
-    ["bench/src", "checker/src", "harness/src", "machine/src", "plan/src", "reports/src", "src", "workloads/src"];
+const CRATES: [&str; 12] = [
+    "bench/src",
+    "checker/src",
+    "harness/model/src",
+    "harness/engine/src",
+    "harness/systems/src",
+    "harness/search/src",
+    "harness/explain/src",
+    "machine/src",
+    "plan/src",
+    "reports/src",
+    "src",
+    "workloads/src",
+];
 
 fn workspace() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the workspace").to_owned()
@@ -190,7 +188,8 @@ fn assert_directions(folder: &str, modules: &[(&str, &str)], helpers: &str) {
         assert!(is_helper || allowed.is_some(), "the table lacks the module {module}");
         let may_be_used = |name: &&str| {
             let mut names = helpers.split(' ').chain(allowed.unwrap_or_default().split(' '));
-            *name == module || names.any(|allowed| allowed == *name)
+            let is_of_other_crate = !root.join(name).exists() && !root.join(name).with_extension("rs").exists();
+            *name == module || is_of_other_crate || names.any(|allowed| allowed == *name)
         };
         let forbidden: Vec<&str> = imports(&code, "crate::").into_iter().filter(|name| !may_be_used(name)).collect();
         if !forbidden.is_empty() {
@@ -202,10 +201,12 @@ fn assert_directions(folder: &str, modules: &[(&str, &str)], helpers: &str) {
 
 #[test]
 fn modules_import_each_other_in_one_direction() {
-    assert_directions("harness/src", HARNESS, HELPERS);
+    assert_directions("harness/model/src", MODEL, MODEL_HELPERS);
+    assert_directions("harness/engine/src", ENGINE, "");
+    assert_directions("harness/search/src", SEARCH, "");
     assert_directions("machine/src", MACHINE, MACHINE_HELPERS);
     assert_directions("node/src", NODE, "");
-    assert_directions("src", COMMAND_LINE, "exit Failure");
+    assert_directions("src", COMMAND_LINE, "");
 }
 
 /// Returns the modules of a folder that are part of a cycle of imports, or import one. `parent` is the path of the folder
@@ -259,8 +260,17 @@ fn a_cycle_is_noticed_also_through_an_exported_item() {
 fn what_is_known_of_one_system_stands_in_its_own_module() {
     let workspace = workspace();
     let mut offences = Vec::new();
-    for (path, code) in
-        ["harness/src", "machine/src", "workloads/src"].iter().flat_map(|folder| sources(&workspace.join(folder)))
+    for (path, code) in [
+        "harness/model/src",
+        "harness/engine/src",
+        "harness/systems/src",
+        "harness/search/src",
+        "harness/explain/src",
+        "machine/src",
+        "workloads/src",
+    ]
+    .iter()
+    .flat_map(|folder| sources(&workspace.join(folder)))
     {
         let is_allowed = OWN_TEXTS_ALLOWED_IN.iter().any(|folder| path.starts_with(workspace.join(folder)));
         let found = OWN_TEXTS.iter().filter(|text| !is_allowed && code.contains(**text));
@@ -279,7 +289,8 @@ fn files_with(text: &str) -> BTreeSet<String> {
 #[test]
 fn one_file_chooses_between_real_and_simulated_parts() {
     // The first two refuse a caller that is on the wrong side.
-    let allowed = ["harness/src/runner/", "harness/src/simulation/inside.rs", "machine/src/world/kernel/mod.rs"];
+    let allowed =
+        ["harness/engine/src/runner/", "harness/engine/src/simulation/inside.rs", "machine/src/world/kernel/mod.rs"];
     let files = files_with("guest::is_inside");
     assert!(files.len() == 3 && files.iter().zip(allowed).all(|(file, start)| file.starts_with(start)), "{files:?}");
 }
@@ -305,7 +316,7 @@ const CHOOSE_SYSTEMS: &[&str] = &[
     "plan/src/registry.rs",
     "plan/src/system_file.rs",
     // `Test::example` names a system, and `test.json` has a field for Maelstrom's settings.
-    "harness/src/test.rs",
+    "harness/model/src/test.rs",
     // The benchmarks compare the own node with etcd.
     "bench/src",
     "src/commands/bench",
@@ -313,9 +324,10 @@ const CHOOSE_SYSTEMS: &[&str] = &[
 
 /// The places of Maelstrom besides its system: its settings, its protocol, its requests and its command.
 const OF_MAELSTROM: &[&str] = &[
-    "harness/src/test/maelstrom.rs",
-    "harness/src/net/pipes",
-    "harness/src/client/program/piped.rs",
+    "harness/model/src/test/maelstrom.rs",
+    "harness/model/src/test/answer_fields.rs",
+    "harness/engine/src/net/pipes",
+    "harness/systems/src/protocol/program/piped.rs",
     "workloads/src/maelstrom",
     "plan/src/maelstrom",
     "src/commands/maelstrom.rs",
@@ -327,7 +339,7 @@ const OF_MAELSTROM: &[&str] = &[
 ];
 
 /// The file that has the methods of `System` that are older than the profile.
-const OLD_METHODS_IN: &str = "harness/src/system/mod.rs";
+const OLD_METHODS_IN: &str = "harness/engine/src/system/mod.rs";
 const OLD_METHODS: &str = "allows_tracing fail_over first_start_interval has_links has_trace is_described names_leader \
     needs_sandbox reads_at_every_node redirects_clients short_timeout start_limit stated_start_limit states_fail_over \
     waits_relatively";
@@ -358,7 +370,7 @@ fn words(code: &str) -> Vec<(String, String)> {
 /// Returns the words that identify the systems of the harness: their types, and their names as texts and as constants.
 /// Each comes with the folder or the file of its system.
 fn identities() -> Vec<(String, PathBuf)> {
-    let systems = workspace().join("harness/src/system");
+    let systems = workspace().join("harness/systems/src");
     let mut identities = Vec::new();
     for (path, code) in sources(&systems) {
         let Some((_, rest)) = code.split_once("impl System for ") else { continue };
@@ -380,7 +392,7 @@ fn asks_for_identity(path: &Path, code: &str, identities: &[(String, PathBuf)]) 
         let home = identities.iter().find(|(identity, _)| identity == word).map(|(_, home)| home);
         home.is_some_and(|home| !workspace().join(path).starts_with(home))
     };
-    let knows_maelstrom = is_in(OF_MAELSTROM) || is_in(&["harness/src/system/maelstrom.rs", OLD_METHODS_IN]);
+    let knows_maelstrom = is_in(OF_MAELSTROM) || is_in(&["harness/systems/src/maelstrom.rs", OLD_METHODS_IN]);
     let offends = |(word, after): &(String, String)| {
         // A test and a cluster have methods of these two names, without parameters.
         let is_namesake = ["fail_over", "start_limit"].contains(&word.as_str())
@@ -389,9 +401,9 @@ fn asks_for_identity(path: &Path, code: &str, identities: &[(String, PathBuf)]) 
         let names_system = match word.to_lowercase().contains("maelstrom") {
             true => !knows_maelstrom,
             // A table of the system file has this name, too.
-            false if word == "\"raft\"" && is_in(&["harness/src/system/described/mistake.rs"]) => false,
+            false if word == "\"raft\"" && is_in(&["harness/systems/src/described/mistake.rs"]) => false,
             // So has a format of Raft's messages.
-            false if word == "\"etcd\"" && is_in(&["harness/src/test/raft.rs"]) => false,
+            false if word == "\"etcd\"" && is_in(&["harness/model/src/test/raft.rs"]) => false,
             false => is_foreign(word),
         };
         is_old && !is_in(&[OLD_METHODS_IN]) || names_system && !is_in(CHOOSE_SYSTEMS)
@@ -426,17 +438,20 @@ fn each_way_to_ask_for_a_system_is_noticed() {
         "system.fail_over(&test)",
         "fn needs_sandbox(&self) -> bool {",
     ] {
-        assert!(asks("harness/src/runner/mod.rs", code) && asks("harness/src/system/etcd/mod.rs", code), "{code}");
+        assert!(
+            asks("harness/engine/src/runner/mod.rs", code) && asks("harness/systems/src/etcd/mod.rs", code),
+            "{code}"
+        );
     }
     for code in ["profile.has_trace", "test.fail_over()", "\"nodes of Maelstrom\"", "node::raft::Bug"] {
-        assert!(!asks("harness/src/runner/mod.rs", code), "{code}");
+        assert!(!asks("harness/engine/src/runner/mod.rs", code), "{code}");
     }
-    assert!(!asks("harness/src/system/nats/client.rs", "NatsSystem.name() == \"nats\""));
+    assert!(!asks("harness/systems/src/nats/client.rs", "NatsSystem.name() == \"nats\""));
 }
 
 /// The places that may name any nemesis.
 const NAME_NEMESES: &[&str] = &[
-    "harness/src/nemesis/faults",
+    "harness/engine/src/nemesis/faults",
     "plan/src/registry.rs",
     // Help has examples.
     "src/program/help.rs",
@@ -450,11 +465,11 @@ const NAMES_ALLOWED: &[(&str, &str)] = &[
     // These words have another meaning here.
     ("checker/src/linearizability/specification.rs", "call"),
     ("checker/src/objects/multi_register.rs", "hold"),
-    ("harness/src/monitor/decoder.rs", "connection"),
-    ("harness/src/client/http/response.rs", "connection"),
+    ("harness/engine/src/monitor/decoder.rs", "connection"),
+    ("harness/systems/src/protocol/http/response.rs", "connection"),
     // Stored runs and programs of others may lack the fields that replace these names.
     ("checker/src/history/processes.rs", "disk membership pause restart transfer upgrade"),
-    ("harness/src/test/equipment.rs", "NEMESES clients clock membership"),
+    ("harness/model/src/test/equipment.rs", "NEMESES clients clock membership"),
     ("machine/src/disk/mod.rs", "NEMESES disk file-crash power"),
     // The challenges prescribe their faults.
     ("plan/src/maelstrom/challenge.rs", "partition"),
@@ -462,30 +477,31 @@ const NAMES_ALLOWED: &[(&str, &str)] = &[
     ("checker/src/durability/bank.rs", "transfer"),
     ("checker/src/invariants/bank.rs", "transfer"),
     ("checker/src/visibility.rs", "transfer"),
-    ("harness/src/client", "transfer"),
-    ("harness/src/doctor/operations.rs", "transfer"),
+    ("harness/engine/src/client", "transfer"),
+    ("harness/systems/src/protocol", "transfer"),
+    ("harness/systems/src/doctor/operations.rs", "transfer"),
     ("plan/src/check/fitting.rs", "transfer"),
     ("workloads/src/bank.rs", "transfer"),
     // The actions of a system, which a search counts one by one.
-    ("harness/src/search/state/verdict.rs", "action"),
+    ("harness/search/src/search/state/verdict.rs", "action"),
     ("reports/src/search/page.rs", "action"),
     // The setting for operations per second.
-    ("harness/src/search/space.rs", "rate"),
+    ("harness/search/src/search/space.rs", "rate"),
     ("plan/src/reproduce.rs", "rate"),
     // The clients, as an end of links, as a column or in a count.
-    ("harness/src/runner/summary.rs", "clients"),
+    ("harness/engine/src/runner/setup/summary.rs", "clients"),
     ("reports/src/run.rs", "clients"),
     ("checker/src/history/fault.rs", "clients message"),
     ("reports/src/html/messages.rs", "clients"),
     ("bench/src/experiment", "clients"),
     // The action that has failed, in a message.
     ("machine/src/world/processes", "kill pause"),
-    ("harness/src/doctor/system.rs", "restart"),
+    ("harness/systems/src/doctor/system.rs", "restart"),
     // A function that only unit tests have.
-    ("harness/src/shrink/mod.rs", "kill"),
+    ("harness/search/src/shrink/mod.rs", "kill"),
     // An operation on a file or on a log.
-    ("harness/src/nemesis/plan/event.rs", "truncate"),
-    ("harness/src/nemesis/plan/call.rs", "call stop truncate"),
+    ("harness/engine/src/nemesis/plan/event.rs", "truncate"),
+    ("harness/engine/src/nemesis/plan/call.rs", "call stop truncate"),
     ("machine/src/disk/step.rs", "truncate"),
     ("machine/src/disk/record.rs", "call"),
     ("reports/src/html/crash.rs", "truncate"),
@@ -502,9 +518,9 @@ const NAMES_ALLOWED: &[(&str, &str)] = &[
     // A field of a message or of a file.
     ("checker/src/raft_messages/decode/etcd/frames.rs", "message"),
     ("checker/src/assertions/line.rs", "message"),
-    ("harness/src/runner/commands/junit.rs", "message"),
-    ("harness/src/client/program/operation.rs", "message"),
-    ("harness/src/system/nats/client.rs", "message"),
+    ("harness/engine/src/runner/workload/commands/junit.rs", "message"),
+    ("harness/systems/src/protocol/program/operation.rs", "message"),
+    ("harness/systems/src/nats/client.rs", "message"),
     // The fate of a write or of an element.
     ("checker/src/objects/wrong_answer.rs", "lost"),
     ("checker/src/invariants", "late lost"),

@@ -1,16 +1,16 @@
 //! Reads the folder of `--commands`. A file that cannot start is refused here, because its failure would be a violation.
 
 use crate::system_file::absolute;
-use harness::{
-    nearest,
-    system::{Profile, System},
-    test::{CommandKind, Commands, Test},
-};
 use std::{
     fs::{self, File},
     io::Read,
     os::unix::fs::PermissionsExt,
     path::{Path, PathBuf},
+};
+use whitewater_engine::system::{Profile, System};
+use whitewater_model::{
+    nearest,
+    test::{CommandKind, Commands, Test},
 };
 
 /// The default of `--rate`. Each operation starts a program.

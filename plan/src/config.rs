@@ -7,10 +7,10 @@
 
 pub use crate::options::SpanRange;
 use crate::{TestOptions, promise, registry, toml_text};
-pub use harness::span::Span;
-use harness::{nearest, store::read_text, test::Commands};
 use std::{collections::BTreeMap, path::Path, sync::LazyLock};
 use toml::{Table, Value};
+pub use whitewater_model::span::Span;
+use whitewater_model::{nearest, store::read_text, test::Commands};
 
 /// The built-in defaults, with a comment on each setting.
 pub const DEFAULT: &str = include_str!("default.toml");

@@ -1,13 +1,12 @@
 //! Faults as words, such as `kill leader 5s`.
 
 use crate::schedule;
-use harness::{
-    nemesis::{Aims, Family, PlannedFault, Targets, refusal, refusal_of_schedule},
-    span::Span,
-    system::System,
-    test::Test,
-};
 use serde_json::{Map, Value, json};
+use whitewater_engine::{
+    nemesis::{Aims, Family, PlannedFault, Targets, refusal, refusal_of_schedule},
+    system::System,
+};
+use whitewater_model::{span::Span, test::Test};
 
 /// How long a fault lasts if its words do not say so.
 const DURATION: &str = "10s";
@@ -56,11 +55,11 @@ pub fn parse(words: &str, random: u64, test: &Test, system: &dyn System) -> Resu
 #[cfg(test)]
 mod tests {
     use super::*;
-    use harness::{
+    use whitewater_engine::{
         nemesis::{Aim, Target},
         net::grudge::Shape,
-        system::raft::RaftSystem,
     };
+    use whitewater_systems::raft::RaftSystem;
 
     fn read(words: &str) -> Result<PlannedFault, String> {
         parse(words, 7, &Test { nodes: 5, ..Test::example() }, &RaftSystem)

@@ -5,7 +5,7 @@
 //! [`system_file::system`] and [`registry::workload`] return the other arguments of `harness::runner::run`.
 
 #[macro_use(eprintln)]
-extern crate harness;
+extern crate whitewater_model;
 
 #[doc(hidden)]
 pub mod bugs;

@@ -1,13 +1,13 @@
 //! The matrix of tests: seeds × workloads × nemeses.
 
 use crate::{Planner, TestOptions, promise, registry};
-use harness::{
+use whitewater_engine::{
     nemesis::{Family, suitable},
     runner::offered,
-    series::Proposal,
     system::System,
-    test::Test,
 };
+use whitewater_model::test::Test;
+use whitewater_search::series::Proposal;
 
 /// Returns all tests, at least one. All workloads and nemeses are tested with one seed before the
 /// next seed begins. So an interrupted command has tested some of everything, and the slices are similar.
@@ -91,8 +91,8 @@ fn nemeses_of(system: &dyn System) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use harness::series::Slice;
     use std::collections::BTreeSet;
+    use whitewater_search::series::Slice;
 
     fn slice(options: &str, times: u32, slice: &str) -> Result<Vec<(String, String, u64)>, String> {
         let cells = slice.parse::<Slice>()?.select(matrix(&TestOptions::parse(options)?, times)?)?;

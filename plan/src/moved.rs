@@ -1,15 +1,15 @@
 //! Finds the project of an earlier run, which may have been made on another machine or in another checkout.
 
 use crate::{recorded::Recorded, system_defaults::SystemDefaults, system_file};
-use harness::{
-    shell::quote,
-    store::{RunDir, read_text},
-    system::Profile,
-    test::{SystemFile, Test},
-};
 use std::{
     env,
     path::{Path, PathBuf},
+};
+use whitewater_engine::system::Profile;
+use whitewater_model::{
+    shell::quote,
+    store::{RunDir, read_text},
+    test::{SystemFile, Test},
 };
 
 impl Recorded {
@@ -138,8 +138,8 @@ fn describe(file: &SystemFile) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use harness::test::Commands;
     use std::fs;
+    use whitewater_model::test::Commands;
 
     fn create(file: &Path, text: &str) {
         fs::create_dir_all(file.parent().expect("a folder")).and_then(|()| fs::write(file, text)).expect("a file");

@@ -1,15 +1,15 @@
 //! The settings of a test, as options of a command and as entries of a file.
 
 use clap::{Args, FromArgMatches};
-use harness::{
+use node::server::ByteSize;
+use serde::{Deserialize, Serialize};
+use std::{fmt, ops::Not, path::PathBuf, time::Duration};
+use whitewater_model::{
     disk::FileSystem,
     shell,
     span::Span,
     test::{KeepData, NetworkKind, StartTime, User},
 };
-use node::server::ByteSize;
-use serde::{Deserialize, Serialize};
-use std::{fmt, ops::Not, path::PathBuf, time::Duration};
 
 /// Options of `test`. Those that are not given come from --config, or else from the defaults that `whitewater config` prints.
 // A configuration file has the same names, except for the fields that serde skips.

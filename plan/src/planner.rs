@@ -4,16 +4,18 @@ use crate::{
     TestOptions, commands, config, planning::validated, reproduce, schedule::ScheduleFile,
     system_defaults::SystemDefaults, system_file,
 };
-use harness::{
-    nemesis::{self, PlannedFault, Targets},
-    shell::quote,
-    system::System,
-    test::{Commands, SystemFile, Test},
-};
 use std::{
     collections::BTreeMap,
     sync::Arc,
     time::{SystemTime, UNIX_EPOCH},
+};
+use whitewater_engine::{
+    nemesis::{self, PlannedFault, Targets},
+    system::System,
+};
+use whitewater_model::{
+    shell::quote,
+    test::{Commands, SystemFile, Test},
 };
 
 /// The settings that the user has chosen, and their system.

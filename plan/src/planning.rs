@@ -7,19 +7,21 @@ use crate::{
     system_file::{self, absolute},
     times::{self, Times},
 };
-use harness::{
-    nearest,
-    nemesis::{self, FAMILIES, Family, Need, suitable, swarm},
-    runner::{offered, with_long_values},
-    span::TIME_LIMIT_MAX,
-    system::{Profile, System},
-    test::{ANY_READS, Commands, NetworkKind, STALE_READS, StartTime, SystemFile, Test, User},
-};
 use node::server::{ByteSize, read_mode};
 use std::{
     collections::BTreeMap,
     path::{Path, PathBuf},
     time::Duration,
+};
+use whitewater_engine::{
+    nemesis::{self, FAMILIES, Family, Need, suitable, swarm},
+    runner::{offered, with_long_values},
+    system::{Profile, System},
+};
+use whitewater_model::{
+    nearest,
+    span::TIME_LIMIT_MAX,
+    test::{ANY_READS, Commands, NetworkKind, STALE_READS, StartTime, SystemFile, Test, User},
 };
 
 /// The greatest number of nodes. There is a proxy for every directed link, so more nodes would overload a machine.
@@ -189,7 +191,7 @@ pub const PROGRAM_VERSION: &str = env!("CARGO_PKG_VERSION");
 /// # Errors
 /// If the path cannot be determined.
 pub fn program() -> Result<PathBuf, String> {
-    harness::program::path().map_err(|error| format!("this program's own file cannot be found: {error}"))
+    whitewater_model::program::path().map_err(|error| format!("this program's own file cannot be found: {error}"))
 }
 
 /// Returns the fault families for these names. `none`, `all` and `swarm` are expanded to families that the system can

@@ -1,7 +1,10 @@
 //! The promise by which a test or a history is judged: which promises fit which data, and their checkers.
 
 use crate::registry;
-use harness::{
+use serde_json::Value;
+use std::{sync::Arc, time::Duration};
+use whitewater_engine::workload::Workload;
+use whitewater_model::{
     checker::{
         AtLeastOnce, Bank, BankTotal, ChangeStream, Checker, Durability, WriteCycles, WriteOrder,
         objects::ObjectKind,
@@ -10,10 +13,7 @@ use harness::{
     },
     nearest,
     test::Test,
-    workload::Workload,
 };
-use serde_json::Value;
-use std::{sync::Arc, time::Duration};
 use workloads::{AlsoChecked, Promised, WeakRwRegister};
 
 /// The kinds of data that have a choice of promises.

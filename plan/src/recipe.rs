@@ -1,14 +1,14 @@
 //! The recipes for finding the seeded bugs, from `bugs.toml`.
 
 use crate::{TestOptions, schedule};
-use harness::{
-    nemesis::{PlannedFault, Targets},
-    shell::quote,
-    test::{NetworkKind, Test},
-};
 use serde::Deserialize;
 use serde_json::json;
 use std::path::Path;
+use whitewater_engine::nemesis::{PlannedFault, Targets};
+use whitewater_model::{
+    shell::quote,
+    test::{NetworkKind, Test},
+};
 
 const RECIPES: &str = include_str!("bugs.toml");
 

@@ -1,16 +1,18 @@
 //! Reads an earlier run from its folder, so that it can be repeated.
 
 use crate::{planning, schedule::ScheduleFile};
-use harness::{
-    checker::Results,
-    nemesis::{PlannedFault, Targets},
-    simulation::Record,
-    store::{RunDir, folder_of, missing, read_json, read_text},
-    test::{StartTime, Test},
-};
 use std::{
     fs,
     path::{Path, PathBuf},
+};
+use whitewater_engine::{
+    nemesis::{PlannedFault, Targets},
+    simulation::Record,
+};
+use whitewater_model::{
+    checker::Results,
+    store::{RunDir, folder_of, missing, read_json, read_text},
+    test::{StartTime, Test},
 };
 
 /// A run, as read from its folder.

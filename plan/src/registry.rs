@@ -2,31 +2,33 @@
 //! here. A new nemesis needs an entry in the harness's table of fault families.
 
 use crate::TestOptions;
-use harness::{
+use node::{crash_point::CrashPoint, raft::Bug};
+use serde_json::Value;
+use std::{borrow::Cow, sync::Arc, time::Duration};
+use whitewater_engine::{
+    client::DataType,
+    nemesis::{FAMILIES, Family, Need, Target},
+    net::grudge::Shape,
+    system::System,
+    workload::Workload,
+};
+use whitewater_model::{
     checker::{
         Bank, ChangeStream, Checker, FifoQueue, Jobs, Leases, Linearizability, LongFork, Patience, SessionGuarantees,
         Sessions, SetFull, TotalQueue, Transactions, UniqueIds, objects::ObjectKind, promise::Promise,
         transactions::KeyType,
     },
-    client::DataType,
     history::Fault,
     nearest,
-    nemesis::{FAMILIES, Family, Need, Target},
-    net::grudge::Shape,
-    system::{
-        System,
-        etcd::{EtcdSystem, EtcdWireSystem},
-        nats::NatsSystem,
-        raft::{BlackBoxSystem, RaftSystem, WireSystem},
-        redis_sentinel::RedisSentinelSystem,
-        zookeeper::ZooKeeperSystem,
-    },
     test::Test,
-    workload::Workload,
 };
-use node::{crash_point::CrashPoint, raft::Bug};
-use serde_json::Value;
-use std::{borrow::Cow, sync::Arc, time::Duration};
+use whitewater_systems::{
+    etcd::{EtcdSystem, EtcdWireSystem},
+    nats::NatsSystem,
+    raft::{BlackBoxSystem, RaftSystem, WireSystem},
+    redis_sentinel::RedisSentinelSystem,
+    zookeeper::ZooKeeperSystem,
+};
 
 /// The nemesis that injects nothing.
 pub const NONE: &str = "none";
@@ -368,7 +370,7 @@ mod tests {
 
     #[test]
     fn every_name_has_its_constructor() {
-        let commands = Some(harness::test::Commands { folder: "/".into(), names: Vec::new() });
+        let commands = Some(whitewater_model::test::Commands { folder: "/".into(), names: Vec::new() });
         let test = Test { commands, ..Test::example() };
         assert!(SYSTEMS.iter().all(|(name, _)| system(name).is_some_and(|system| system.name() == name)));
         assert!(
@@ -378,7 +380,7 @@ mod tests {
 
     #[test]
     fn the_harness_knows_the_crash_points_of_the_node() {
-        assert!(crash_points().iter().map(|(name, _)| name).eq(harness::system::raft::CRASH_POINTS.iter().copied()));
+        assert!(crash_points().iter().map(|(name, _)| name).eq(whitewater_systems::raft::CRASH_POINTS.iter().copied()));
     }
 
     #[test]

@@ -6,13 +6,13 @@ use crate::{
     system_defaults::SystemDefaults,
     system_file, times,
 };
-use harness::{
-    nemesis,
+use node::server::ByteSize;
+use std::{collections::BTreeMap, path::PathBuf, time::Duration};
+use whitewater_engine::nemesis;
+use whitewater_model::{
     shell::quote,
     test::{NetworkKind, Pacing, Test, User},
 };
-use node::server::ByteSize;
-use std::{collections::BTreeMap, path::PathBuf, time::Duration};
 
 /// The settings that the command for repeating a test always contains, even at their defaults.
 const ALWAYS: [&str; 3] = ["nodes", "concurrency", "rate"];

@@ -6,14 +6,6 @@ use crate::{
     reproduce::reproduce,
     toml_text,
 };
-use harness::shell::from_here;
-use harness::{
-    nearest,
-    nemesis::{PlannedFault, Round, Schedule, ScheduledFault, Targets},
-    seed,
-    store::read_text,
-    test::{StartTime, Test, User},
-};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use serde_json::{Map, Value};
 use std::{
@@ -23,6 +15,13 @@ use std::{
     time::Duration,
 };
 use toml::Table;
+use whitewater_engine::nemesis::{PlannedFault, Round, Schedule, ScheduledFault, Targets};
+use whitewater_model::{
+    nearest, seed,
+    shell::from_here,
+    store::read_text,
+    test::{StartTime, Test, User},
+};
 
 /// The table of a schedule that has settings for its test.
 const SETTINGS: &str = "test";

@@ -8,17 +8,16 @@ use crate::{
     recorded::Recorded,
     registry, schedule, toml_text,
 };
-use harness::{
+use node::server::ByteSize;
+use std::{fs, path::Path, rc::Rc, time::Duration};
+use whitewater_engine::{
     client::ReadConsistency,
     nemesis::{PlannedFault, Round, Targets},
     runner::offered,
-    search::{self, Accepted, Finding, Settings, Space, Variants},
-    store::read_text,
     system::Profile,
-    test::Test,
 };
-use node::server::ByteSize;
-use std::{fs, path::Path, rc::Rc, time::Duration};
+use whitewater_model::{store::read_text, test::Test};
+use whitewater_search::search::{self, Accepted, Finding, Settings, Space, Variants};
 
 /// The settings of a system's file that a search keeps. The system may not work with another number of nodes, or survive
 /// other faults.

@@ -1,14 +1,14 @@
 //! The defaults that a system file has for the settings of a test: its table `test`, and that of each variant.
 
 use crate::{config, toml_text};
-use harness::{
+use serde::Deserialize;
+use std::collections::BTreeMap;
+use toml::Table;
+use whitewater_model::{
     nearest, seed,
     span::Span,
     test::{Maelstrom, SystemFile},
 };
-use serde::Deserialize;
-use std::collections::BTreeMap;
-use toml::Table;
 
 /// The settings for which a file can have no default: they decide where the file and its runs are.
 const NOT_IN_FILE: [&str; 2] = ["system", "out"];

@@ -1,19 +1,19 @@
 //! Systems that users describe in files.
 
 use crate::{registry, system_defaults::SystemDefaults, toml_text};
-use harness::{
-    store::read_text,
-    system::{
-        Profile, System,
-        described::{DescribedSystem, Description},
-        maelstrom::MaelstromSystem,
-    },
-    test::{Maelstrom, RaftSettings, SystemFile, Test},
-};
 use serde::{Deserialize, de::IgnoredAny};
 use std::{
     path::{Path, PathBuf},
     sync::{Arc, Mutex, PoisonError},
+};
+use whitewater_engine::system::{Profile, System};
+use whitewater_model::{
+    store::read_text,
+    test::{Maelstrom, RaftSettings, SystemFile, Test},
+};
+use whitewater_systems::{
+    described::{DescribedSystem, Description},
+    maelstrom::MaelstromSystem,
 };
 
 /// Returns the system that the user has chosen, and its file unless it is built in. A value that ends in `.toml` or

@@ -2,8 +2,8 @@
 //! a fail-over may take.
 
 use crate::{TestOptions, config::Span};
-use harness::test::Pacing;
 use std::time::Duration;
+use whitewater_model::test::Pacing;
 
 /// The defaults for the own store. No other system gets less.
 pub const TIME_LIMIT: Duration = Duration::from_secs(20);

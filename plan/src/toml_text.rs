@@ -1,8 +1,8 @@
 //! Parses TOML that users have written, and explains syntax errors.
 
-use harness::nearest;
 use serde::de::DeserializeOwned;
 use toml::{Spanned, de::DeTable};
+use whitewater_model::nearest;
 
 /// Parses a text.
 ///

@@ -1,7 +1,7 @@
 //! Maps the time of a run to horizontal positions, and chooses the positions and labels of ticks.
 
 use crate::text::at;
-use harness::history::event_number;
+use whitewater_model::history::event_number;
 
 /// A linear scale from the time of the run, in ns, to a horizontal position.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -87,7 +87,7 @@ pub fn count_ticks(max: u64, wanted: u64) -> Vec<u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use harness::history::numbered;
+    use whitewater_model::history::numbered;
 
     fn labels(start: u64, end: u64) -> Vec<String> {
         TimeAxis::new(start, end, 0.0, 1000.0).ticks(6).into_iter().map(|(_, label)| label).collect()

@@ -8,16 +8,14 @@ use crate::{
     text::{clip, count, duration, duration_of, plural},
     wrap::{COLUMNS, wrap},
 };
-use harness::{
-    history::{Effect, Fault},
-    runner::{OR_MORE, Observer, Phase, Progress, RunEvent, SetupProgress},
-};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use std::{
     io::{IsTerminal, Write},
     sync::{Mutex, PoisonError},
     time::{Duration, Instant},
 };
+use whitewater_engine::runner::{OR_MORE, Observer, Phase, Progress, RunEvent, SetupProgress};
+use whitewater_model::history::{Effect, Fault};
 
 /// The time between two progress lines without a terminal.
 const PROGRESS_EVERY: Duration = Duration::from_secs(2);
@@ -319,9 +317,8 @@ fn chosen(fault: &Fault) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use harness::checker::CheckResult;
-    use harness::history::Evidence;
     use std::{io, sync::Arc};
+    use whitewater_model::{checker::CheckResult, history::Evidence};
 
     #[derive(Clone, Default)]
     struct Memory(Arc<Mutex<Vec<u8>>>);

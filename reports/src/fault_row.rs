@@ -4,8 +4,8 @@ use crate::{
     palette::{self, Color},
     text::{count, plural},
 };
-use harness::history::{Effect, Fault, merged};
 use std::collections::BTreeMap;
+use whitewater_model::history::{Effect, Fault, merged};
 
 /// The number of reasons for missing effects that are listed for each nemesis. The table of all faults contains the
 /// others.
@@ -166,7 +166,7 @@ pub fn words(name: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use harness::history::Evidence;
+    use whitewater_model::history::Evidence;
 
     #[test]
     fn of_many_reasons_for_doubt_the_most_frequent_are_told() {

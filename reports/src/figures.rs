@@ -5,12 +5,12 @@ use crate::{
     text::{clip, count, duration, millis, percent, plural},
     wrap::NO_BREAK,
 };
-use harness::{
+use std::collections::BTreeMap;
+use whitewater_engine::net::ProxyCost;
+use whitewater_model::{
     checker::{Aftermath, Availability, Gap, Situation, SituationKind, Stats},
     history::event_number,
-    net::ProxyCost,
 };
-use std::collections::BTreeMap;
 
 /// The greatest length of a function's name in the table of latencies.
 const FUNCTION_MAX: usize = 20;
@@ -166,7 +166,7 @@ pub fn percentiles(stats: &Stats) -> Vec<&str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use harness::history::{Link, ProcessState};
+    use whitewater_model::history::{Link, ProcessState};
 
     #[test]
     fn what_was_left_broken_is_told_and_of_a_whole_cluster_nothing() {

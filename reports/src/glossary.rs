@@ -1,7 +1,7 @@
 //! Explains the terms in a result that a new user cannot know.
 
 use crate::headline::Headline;
-use harness::checker::{CheckResult, Results, SituationKind, judge::ALLOWED};
+use whitewater_model::checker::{CheckResult, Results, SituationKind, judge::ALLOWED};
 
 /// The names of anomalies, as properties of violations and as counts.
 const ANOMALIES: [(&str, &str); 11] = [
@@ -67,7 +67,7 @@ pub(crate) fn count(name: &str) -> &str {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use harness::checker::Violation;
+    use whitewater_model::checker::Violation;
 
     #[test]
     fn only_the_terms_that_a_run_uses_are_explained() {
@@ -77,7 +77,7 @@ mod tests {
         let mut results = Results::default();
         assert_eq!(terms(&results), [""; 0]);
         results.exit_code = 3;
-        results.verdict = harness::checker::Verdict::Valid;
+        results.verdict = whitewater_model::checker::Verdict::Valid;
         let cycle = Violation::shown("G-nonadjacent-realtime", ("k", "nil"), String::new(), Vec::new(), Vec::new());
         let counts = [("allowed_keys_not_linearizable".to_owned(), 2)].into();
         results.checkers.insert("any".into(), CheckResult { counts, violations: vec![cycle], ..Default::default() });

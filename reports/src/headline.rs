@@ -1,8 +1,11 @@
 //! The verdict of a run as a word, a sign and a reason. All reports begin with it.
 
 use crate::{paint::Ink, text::duration};
-use harness::checker::{CheckResult, Results, Verdict, judge::is_judged};
-use harness::{exit::Exit, verdict::Reason};
+use whitewater_model::{
+    checker::{CheckResult, Results, Verdict, judge::is_judged},
+    exit::Exit,
+    verdict::Reason,
+};
 
 pub const GATE_FAILED: &str = "GATE FAILED";
 /// The verdict of a valid run names its outages if they fill one part in so many of the workload.
@@ -112,7 +115,8 @@ mod tests {
         let reason = |seconds: u64| {
             let mut results = Results { verdict: Verdict::Valid, reason: "fine".into(), ..Results::default() };
             results.stats.duration = 30_000_000_000;
-            let gap = |start| harness::checker::Gap { start, end: start + seconds * 1_000_000_000, majority: 0 };
+            let gap =
+                |start| whitewater_model::checker::Gap { start, end: start + seconds * 1_000_000_000, majority: 0 };
             results.availability.gaps = vec![gap(0), gap(15_000_000_000)];
             Headline::new(&results).reason
         };

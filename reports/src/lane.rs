@@ -1,7 +1,6 @@
 //! The state of each node over time, from the traces of the nodes and the faults that stopped them.
 
 use crate::life::Life;
-use harness::history::{Effect, Fault, Processes, trace::Role};
 use serde::{Deserialize, Serialize};
 use std::{
     borrow::Cow,
@@ -9,6 +8,7 @@ use std::{
     io::{BufRead, BufReader, ErrorKind},
     path::Path,
 };
+use whitewater_model::history::{Effect, Fault, Processes, trace::Role};
 
 /// How long before its line a role may have changed, in ns, if the line of an earlier version does not say it.
 const POLL_DELAY: u64 = 500_000_000;
@@ -268,7 +268,7 @@ fn spans(mut changes: Vec<(u64, State, u64)>, end: u64) -> Vec<Span> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use harness::history::Evidence;
+    use whitewater_model::history::Evidence;
 
     fn kill(node: &str, started: u64, healed: Option<u64>) -> Fault {
         Fault {

@@ -5,8 +5,8 @@ use crate::{
     run::Run,
     text::from_here,
 };
-use harness::{shell::quote, store::RunDir};
 use std::panic::catch_unwind;
+use whitewater_model::{shell::quote, store::RunDir};
 
 pub struct Lead {
     /// A sentence such as `likely cause: n1 answered …`.

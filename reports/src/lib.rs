@@ -69,8 +69,8 @@ pub use verdict::BULLET;
 #[doc(hidden)]
 pub use write::finish_writing;
 
-use harness::store::RunDir;
 use std::{io, path::PathBuf};
+use whitewater_model::store::RunDir;
 
 /// The files that were rendered.
 #[derive(Debug, Default)]

@@ -1,8 +1,8 @@
 //! When the process of a node did not run. A fault lasts until its last node is back, so its period does not say that.
 
-use harness::{
+use whitewater_engine::nemesis::ANSWERING_AFTER;
+use whitewater_model::{
     history::{Effect, Fault, ProcessState, Processes},
-    nemesis::ANSWERING_AFTER,
     store::{RunDir, StateChange},
 };
 
@@ -97,7 +97,7 @@ impl Life {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use harness::history::Evidence;
+    use whitewater_model::history::Evidence;
 
     #[test]
     fn the_record_gives_the_periods_after_the_start_of_the_run() {

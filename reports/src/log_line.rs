@@ -1,7 +1,6 @@
 //! The lines that a node wrote to its standard error, and its messages to other nodes, with the times of the run.
 
 use crate::{explanation::Happening, output::Output, run::Run, text::clip};
-use harness::{net::Passage, runner::MessageLine, store::RunDir};
 use serde::Deserialize;
 use std::{
     fs::File,
@@ -9,6 +8,8 @@ use std::{
     path::PathBuf,
     time::UNIX_EPOCH,
 };
+use whitewater_engine::{net::Passage, runner::MessageLine};
+use whitewater_model::store::RunDir;
 
 /// The greatest length of a line.
 const LETTERS: usize = 160;

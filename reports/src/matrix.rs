@@ -6,8 +6,9 @@ use crate::{
     verdict::{BULLET, reason_of},
     wrap::beside,
 };
-use harness::{exit::Exit, series::Outcome, store::RunDir, verdict::Reason};
 use std::{collections::BTreeMap, fmt::Write as _, time::Duration};
+use whitewater_model::{exit::Exit, store::RunDir, verdict::Reason};
+use whitewater_search::series::Outcome;
 
 pub fn junit_case(outcome: &Outcome) -> Ended {
     let folder = outcome.folder.as_ref().filter(|_| outcome.exit != Exit::Valid);

@@ -1,12 +1,12 @@
 //! The properties of operations that reports show: whether the client was served, the latency, and a text.
 
 use crate::{axis, text};
-use harness::{
+use serde_json::Value;
+use std::{collections::BTreeMap, fmt};
+use whitewater_model::{
     history::{Operation, Outcome},
     store::is_transaction,
 };
-use serde_json::Value;
-use std::{collections::BTreeMap, fmt};
 
 /// Returns the outcome as reports show it. A compare-and-set that found another value counts as served, because the client
 /// got an answer. The availability in the results counts it in the same way.

@@ -1,6 +1,6 @@
 //! Measures how long clients were not served because of faults, from the outages in the results.
 
-use harness::{
+use whitewater_model::{
     checker::Results,
     history::{Effect, Fault},
 };
@@ -39,7 +39,7 @@ fn longest(results: &Results, fault: &Fault) -> Option<u64> {
     let started = fault.started?;
     let healed = fault.healed.unwrap_or(u64::MAX);
     let during = results.availability.gaps.iter().filter(|gap| gap.start < healed && started < gap.end);
-    let length = |gap: &harness::checker::Gap| match gap.end >= results.stats.duration {
+    let length = |gap: &whitewater_model::checker::Gap| match gap.end >= results.stats.duration {
         true => UNENDED,
         false => gap.end - gap.start.max(started),
     };
@@ -49,7 +49,7 @@ fn longest(results: &Results, fault: &Fault) -> Option<u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use harness::{
+    use whitewater_model::{
         checker::{Availability, Gap, Stats},
         history::Evidence,
     };

@@ -5,13 +5,13 @@ use crate::{
     run::Run,
     text::clip,
 };
-use harness::output_times;
 use std::{
     collections::VecDeque,
     fs::{self, File},
     io::{BufRead, BufReader, Read},
     path::Path,
 };
+use whitewater_model::output_times;
 
 /// The greatest numbers of lines of all nodes together, before the moment and after it.
 const BEFORE_MAX: usize = 2400;
@@ -52,7 +52,7 @@ impl Output {
             }
             let source = path.file_name().unwrap_or_default().display().to_string();
             output.lines.extend(before.into_iter().chain(after).map(|(time, bytes)| {
-                let text = clip(&harness::plain(String::from_utf8_lossy(&bytes).trim_end()), LETTERS_MAX);
+                let text = clip(&whitewater_model::plain(String::from_utf8_lossy(&bytes).trim_end()), LETTERS_MAX);
                 Happening { time, category: Category::Output, node: (*node).clone(), source: source.clone(), text }
             }));
         }

@@ -2,10 +2,10 @@
 //! distinguish.
 
 use crate::lane::State;
-use harness::{
+use whitewater_engine::nemesis::Family;
+use whitewater_model::{
     checker::Precedence,
     history::{Outcome, Processes},
-    nemesis::Family,
 };
 
 /// The red, green and blue components of a colour.

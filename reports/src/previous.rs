@@ -4,14 +4,14 @@ use crate::{
     run::Run,
     text::{count, duration, millis, percent},
 };
-use harness::exit::Exit;
-use harness::{
+use serde_json::{Map, Value};
+use std::{ffi::OsString, fs};
+use whitewater_model::{
     checker::Results,
+    exit::Exit,
     store::{RunDir, read_json},
     test::Test,
 };
-use serde_json::{Map, Value};
-use std::{ffi::OsString, fs};
 
 /// The settings that may differ between runs of the same plan, and whose changes are not worth a remark.
 const FREE: [&str; 5] = ["seed", "out", "program", "reproduce", "replay_of"];

@@ -7,16 +7,16 @@ use crate::{
     life::Life,
     violations::violations,
 };
-use harness::{
+use serde::Deserialize;
+use std::{fs, io, path::Path};
+use whitewater_engine::runner::is_irrelevant;
+use whitewater_model::{
     checker::{CheckResult, Results, Verdict, Violation},
     history::{Fault, Operation, event_number},
     memory::free_bytes,
-    runner::is_irrelevant,
     store::{Recorded, RunDir, read_history},
     test::Test,
 };
-use serde::Deserialize;
-use std::{fs, io, path::Path};
 
 /// A run, as read from its folder.
 #[derive(Debug)]

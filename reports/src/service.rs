@@ -1,7 +1,7 @@
 //! Computes the periods in which clients were served or not.
 
 use crate::{operation::fate, run::Run};
-use harness::history::Outcome;
+use whitewater_model::history::Outcome;
 
 /// A period without a success counts as an outage if clients sent requests in it, and if it is at least this many ns
 /// long and this many times as long as the median latency. Without the second condition, a single slow client would
@@ -94,12 +94,12 @@ fn outages(run: &Run, end: u64, always: u64) -> Vec<(u64, u64)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use harness::{
+    use serde_json::Value;
+    use whitewater_model::{
         checker::{Availability, Results},
         history::{Operation, Outcome},
         store::RunDir,
     };
-    use serde_json::Value;
 
     const MS: u64 = 1_000_000;
 

@@ -4,15 +4,6 @@ use crate::{
     text::{duration_of, from_here, plural},
     wrap::beside,
 };
-use harness::{
-    nemesis::{Schedule, ScheduledFault},
-    shell::quote,
-    shrink::{Ending, Shrinking, Shrunk, Symptom},
-    span::Span,
-    statistics::Rate,
-    store::{RunDir, save_json},
-    test::Test,
-};
 use serde::Serialize;
 use std::{
     collections::BTreeMap,
@@ -20,6 +11,15 @@ use std::{
     path::{Path, PathBuf},
     time::Duration,
 };
+use whitewater_engine::nemesis::{Schedule, ScheduledFault};
+use whitewater_model::{
+    shell::quote,
+    span::Span,
+    statistics::Rate,
+    store::{RunDir, save_json},
+    test::Test,
+};
+use whitewater_search::shrink::{Ending, Shrinking, Shrunk, Symptom};
 
 /// The result, as in `shrunk.json` and as `--format json` prints it.
 #[derive(Debug, Serialize)]

@@ -14,14 +14,14 @@ use crate::{
     violations::violations,
     wrap::{COLUMNS, beside},
 };
-use harness::{
+use std::path::Path;
+use whitewater_engine::runner::is_irrelevant;
+use whitewater_model::{
     checker::{Results, Violation, Witness},
     exit::Exit,
-    runner::is_irrelevant,
     store::{RunDir, read_json},
     test::Test,
 };
-use std::path::Path;
 
 /// The number of violations that are described in full. The report contains the others.
 const VIOLATIONS_TOLD: usize = 3;
@@ -83,7 +83,7 @@ fn briefly(results: &Results, sentence: &str) -> String {
 fn accusation(violation: &Violation) -> String {
     let time = violation.time.map(|time| format!(" at {}", at(time))).unwrap_or_default();
     match crate::violations::failed_program(&violation.property) {
-        Some(_) if violation.property == harness::runner::PROCESS_LIVENESS => violation.summary.clone(),
+        Some(_) if violation.property == whitewater_engine::runner::PROCESS_LIVENESS => violation.summary.clone(),
         Some(program) => format!("{program} failed{time}"),
         None => format!("{} violated{time}", violation.property),
     }

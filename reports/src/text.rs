@@ -1,7 +1,7 @@
 //! Formats numbers and times in the same way for the console, the charts and the HTML page.
 
-use harness::history::event_number;
-pub use harness::{
+use whitewater_model::history::event_number;
+pub use whitewater_model::{
     shell::from_here,
     words::{count, duration, duration_of, plural},
 };
@@ -82,7 +82,7 @@ pub(crate) fn plain(value: &serde_json::Value) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use harness::history::numbered;
+    use whitewater_model::history::numbered;
 
     #[test]
     fn numbers_are_grouped() {

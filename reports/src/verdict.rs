@@ -4,8 +4,8 @@ use crate::{
     headline::{Headline, long_outages},
     wrap::beside,
 };
-use harness::{checker::Results, exit::Exit, store::RunDir, verdict::Reason};
 use maud::{Markup, html};
+use whitewater_model::{checker::Results, exit::Exit, store::RunDir, verdict::Reason};
 
 /// The start of a remark on a terminal.
 pub const BULLET: &str = "  - ";

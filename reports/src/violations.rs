@@ -1,8 +1,8 @@
 //! The order and the titles with which reports show violations.
 
-use harness::{
+use whitewater_engine::runner::PROCESS_LIVENESS;
+use whitewater_model::{
     checker::{Results, Violation, judge::is_gate},
-    runner::PROCESS_LIVENESS,
     test::Commands,
 };
 
@@ -30,7 +30,7 @@ pub fn title(property: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use harness::checker::{CheckResult, Witness};
+    use whitewater_model::checker::{CheckResult, Witness};
 
     #[test]
     fn the_earliest_comes_first_whoever_found_it_and_gates_last() {

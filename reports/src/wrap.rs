@@ -1,6 +1,6 @@
 //! Wraps text for a terminal, and replaces control characters.
 
-use harness::shell;
+use whitewater_model::shell;
 
 /// The width for which all console output is formatted.
 pub const COLUMNS: usize = 80;

@@ -15,7 +15,6 @@ use crate::{
     exit::Exit,
     interrupt::{exit_of, is_interrupted, remember_violation},
 };
-use harness::series::{Keep, Outcome, Proposal, Strategy};
 use plan::{Planner, TestOptions};
 use reports::{
     compare::{Comparison, MeasuredRun, percent, read_runs},
@@ -23,6 +22,7 @@ use reports::{
 };
 use serde_json::json;
 use std::path::Path;
+use whitewater_search::series::{Keep, Outcome, Proposal, Strategy};
 
 /// The names of both sides in the output, and of the folders with their runs.
 const SIDES: [&str; 2] = ["old", "new"];

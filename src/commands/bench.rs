@@ -3,7 +3,7 @@
 use super::print;
 use crate::{Failure, cli::Format, exit::Exit, interrupt};
 use bench::experiment::{self, Experiment};
-use harness::world::sandbox;
+use whitewater_engine::world::sandbox;
 
 /// Options of `bench`.
 #[derive(Debug, clap::Args)]

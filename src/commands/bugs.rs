@@ -10,13 +10,14 @@ use crate::{
     exit::Exit,
     interrupt::{exit_of, is_interrupted, remember_violation},
 };
-use harness::{series::Keep, test::NetworkKind, words::markdown};
 use plan::{
     TestOptions,
     bugs::{self, Runs},
     registry,
 };
 use serde::Serialize;
+use whitewater_model::{test::NetworkKind, words::markdown};
+use whitewater_search::series::Keep;
 
 pub fn run(options: &BugsOptions) -> Result<Exit, Failure> {
     let names = registry::bugs();

@@ -5,20 +5,6 @@ use crate::{
     Failure,
     interrupt::{self, is_interrupted},
 };
-use harness::{
-    checker::Results,
-    control,
-    future::BoxFuture,
-    machine::Mend,
-    nemesis::PlannedFault,
-    runner::{self, Observer, RunError},
-    series::{Ended, Host, Keep, Series},
-    shell::quote,
-    simulation,
-    store::{RunDir, new_folder},
-    test::{NetworkKind, Test},
-    world::sandbox,
-};
 use plan::{promise, system_file};
 use reports::Rendered;
 use std::{
@@ -34,6 +20,24 @@ use std::{
     time::Duration,
 };
 use tokio::sync::watch;
+use whitewater_engine::{
+    nemesis::PlannedFault,
+    runner::{self, Observer, RunError},
+    simulation,
+    world::sandbox,
+};
+use whitewater_model::{
+    checker::Results,
+    future::BoxFuture,
+    machine::Mend,
+    shell::quote,
+    store::{RunDir, new_folder},
+    test::{NetworkKind, Test},
+};
+use whitewater_search::{
+    control,
+    series::{Ended, Host, Keep, Series},
+};
 
 /// The stack of the drawing thread is as large as the usual limit for a main thread.
 const DRAWING_STACK_BYTES: usize = 8 << 20;

@@ -7,11 +7,6 @@ use crate::{
     exit::Exit,
     out_of_memory,
 };
-use harness::{
-    checker::{Budget, CheckResult, Verdict, Witness, judge::is_judged},
-    history::event_number,
-    memory::free_bytes,
-};
 use node::server::ByteSize;
 use plan::check::{self, Checked, Judged, Limits};
 use reports::{
@@ -20,6 +15,11 @@ use reports::{
 };
 use serde_json::{Value, json};
 use std::io::{IsTerminal, stdout};
+use whitewater_model::{
+    checker::{Budget, CheckResult, Verdict, Witness, judge::is_judged},
+    history::event_number,
+    memory::free_bytes,
+};
 
 /// Checks each file. The worst verdict decides the exit code.
 pub fn run(options: &CheckOptions) -> Result<Exit, Failure> {
@@ -128,7 +128,7 @@ fn with_plain_times(result: &CheckResult) -> CheckResult {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use harness::checker::Violation;
+    use whitewater_model::checker::Violation;
 
     #[test]
     fn lines_are_broken_on_a_terminal_alone() {

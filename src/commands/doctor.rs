@@ -5,9 +5,12 @@ use super::{
     print,
 };
 use crate::{Failure, exit::Exit};
-use harness::{doctor, machine::raise_open_files, series::Host, store::RunDir, system::missing};
 use plan::{TestOptions, config::Span, promise, registry, system_file};
 use std::{cell::Cell, fs, path::PathBuf};
+use whitewater_engine::system::missing;
+use whitewater_model::{machine::raise_open_files, store::RunDir};
+use whitewater_search::series::Host;
+use whitewater_systems::doctor;
 
 /// Options of `doctor`.
 #[derive(Debug, clap::Args)]

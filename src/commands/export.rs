@@ -6,13 +6,13 @@ use crate::{
     cli::{ExportForm, ExportOptions},
     exit::Exit,
 };
-use harness::{
-    memory::free_bytes,
-    store::{self, RunDir, folder_of},
-};
 use std::{
     fs::File,
     io::{self, BufWriter, Write},
+};
+use whitewater_model::{
+    memory::free_bytes,
+    store::{self, RunDir, folder_of},
 };
 
 /// Writes the history, one event per line. If the history contains an error, the events before it are still written.

@@ -11,16 +11,16 @@ use crate::{
     exit::Exit,
     interrupt::{exit_of, is_interrupted},
 };
-use harness::{
+use plan::{TestOptions, system_file};
+use serde::{Deserialize, Serialize};
+use std::path::Path;
+use whitewater_model::{
     nearest,
-    series::{Keep, Outcome, Proposal},
     statistics::Median,
     test::{NetworkKind, Test},
     words::markdown,
 };
-use plan::{TestOptions, system_file};
-use serde::{Deserialize, Serialize};
-use std::path::Path;
+use whitewater_search::series::{Keep, Outcome, Proposal};
 
 const CASES: &str = include_str!("../findings.toml");
 

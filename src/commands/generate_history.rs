@@ -1,13 +1,13 @@
 //! `whitewater generate-history`: generates histories of any size to test checkers.
 
 use crate::{Failure, cli::GenerateOptions, exit::Exit};
-use harness::{
-    nearest,
-    synthetic::{Injection, Recipe, Synthetic},
-};
 use std::{
     fs::File,
     io::{self, BufWriter, Write},
+};
+use whitewater_model::{
+    nearest,
+    synthetic::{Injection, Recipe, Synthetic},
 };
 
 /// Writes a generated history as JSON lines, one event per line.

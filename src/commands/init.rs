@@ -2,7 +2,6 @@
 
 use super::print;
 use crate::{Failure, exit::Exit};
-use harness::{nearest, shell::quote, similar};
 use plan::{registry::SYSTEMS, start_command};
 use std::{
     fmt::Write as _,
@@ -11,6 +10,7 @@ use std::{
     os::unix::fs::OpenOptionsExt,
     path::{Path, PathBuf},
 };
+use whitewater_model::{nearest, shell::quote, similar};
 
 /// Options of `init`.
 #[derive(Debug, clap::Args)]

@@ -11,16 +11,16 @@ use crate::{
     interrupt::{exit_of, remember_violation},
 };
 use clap::{Args as _, FromArgMatches as _};
-use harness::{
+use plan::maelstrom::{MaelstromCommand, MaelstromOptions, NodeTestOptions, challenge, stricter};
+use reports::wrap::beside;
+use std::{fs, io, os::unix::fs::symlink};
+use whitewater_model::{
     checker::Verdict,
-    series::Host as _,
     shell::quote,
     store::{RunDir, read_history},
     test::Printed,
 };
-use plan::maelstrom::{MaelstromCommand, MaelstromOptions, NodeTestOptions, challenge, stricter};
-use reports::wrap::beside;
-use std::{fs, io, os::unix::fs::symlink};
+use whitewater_search::series::Host as _;
 
 /// The name of this command, and that of a link through which the program behaves as if it were given.
 pub const NAME: &str = "maelstrom";

@@ -2,7 +2,7 @@
 
 use super::{search, test_all::conclude};
 use crate::{Failure, cli::MergeOptions, exit::Exit};
-use harness::{search::State, series::SliceRecord};
+use whitewater_search::{search::State, series::SliceRecord};
 
 /// Prints one table of all tests, writes one JUnit file, and returns the worst outcome.
 pub fn run(options: &MergeOptions) -> Result<Exit, Failure> {

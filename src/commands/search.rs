@@ -11,17 +11,17 @@ use crate::{
     interrupt::{exit_of, is_interrupted, remember_violation},
 };
 use clap::builder::PossibleValuesParser;
-use harness::{
-    search::{self, Limits, Listener, Search, State},
-    series::{Keep, Slice},
-    system::missing,
-    words::plural,
-};
 use plan::{TestOptions, config::Span, registry};
 use serde::Serialize;
 use std::{
     collections::BTreeMap,
     path::{Path, PathBuf},
+};
+use whitewater_engine::system::missing;
+use whitewater_model::words::plural;
+use whitewater_search::{
+    search::{self, Limits, Listener, Search, State},
+    series::{Keep, Slice},
 };
 
 /// Options of `search`: those of `test`, which narrow the search, and its own.

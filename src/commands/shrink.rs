@@ -10,19 +10,18 @@ use crate::{
     exit::Exit,
     interrupt::{exit_of, is_interrupted, remember_violation},
 };
-use harness::{
-    nemesis::Targets,
-    series::Keep,
-    shrink::Shrinking,
-    store::{RunDir, new_folder},
-    test::Test,
-};
 use plan::{config::Span, recorded::Recorded, system_file};
 use reports::{
     shrink::{ShrinkResult, without_result},
     wrap::beside,
 };
 use std::{path::Path, time::Duration};
+use whitewater_engine::nemesis::Targets;
+use whitewater_model::{
+    store::{RunDir, new_folder},
+    test::Test,
+};
+use whitewater_search::{series::Keep, shrink::Shrinking};
 
 const BUDGET_MIN: Duration = Duration::from_secs(5);
 const BUDGET_MAX: Duration = Duration::from_secs(24 * 3600);

@@ -2,12 +2,13 @@
 
 use super::carry_out::{enter_network, run_here};
 use crate::{Failure, exit::Exit};
-use harness::{simulation, store::RunDir};
 use std::path::PathBuf;
 use tokio::{
     signal::unix::{SignalKind, signal},
     sync::watch,
 };
+use whitewater_engine::simulation;
+use whitewater_model::store::RunDir;
 
 #[derive(Debug, clap::Args)]
 pub struct SimulateOptions {

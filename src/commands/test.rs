@@ -11,7 +11,7 @@ use crate::{
     exit::Exit,
     interrupt::{exit_of, remember_violation},
 };
-use harness::series::Host as _;
+use whitewater_search::series::Host as _;
 
 /// Runs a test, prints the verdict, and renders the report. With `--baseline`, runs it several times with both programs.
 pub fn run(options: &TestCommandOptions) -> Result<Exit, Failure> {

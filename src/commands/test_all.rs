@@ -8,12 +8,12 @@ use crate::{
     exit::Exit,
     interrupt::{exit_of, remember_violation},
 };
-use harness::series::{Keep, Outcome, SliceLog};
 use reports::{
     matrix::{junit_case, table},
     text::{duration, plural},
 };
 use std::path::Path;
+use whitewater_search::series::{Keep, Outcome, SliceLog};
 
 /// Runs the tests of the matrix, or of a slice of it, and prints the table.
 pub fn run(options: &TestAllOptions) -> Result<Exit, Failure> {

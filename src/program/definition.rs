@@ -134,7 +134,7 @@ pub enum Command {
     /// Write a manual page for each command
     Man(cli::ManOptions),
     /// Run a part of a deterministic test
-    #[command(name = harness::simulation::COMMAND, hide = true)]
+    #[command(name = whitewater_engine::simulation::COMMAND, hide = true)]
     Simulate(commands::simulate::SimulateOptions),
     /// Run one node of the Raft key-value store
     Node(node::server::Arguments),

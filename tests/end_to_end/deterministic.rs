@@ -6,7 +6,6 @@ use super::{
     small_system::SmallSystem,
     stderr, stdout,
 };
-use harness::{source_lines, store::RunDir};
 use nix::sys::signal::Signal;
 use std::{
     fs,
@@ -14,6 +13,8 @@ use std::{
     path::Path,
     process::{Command, Stdio},
 };
+use whitewater_explain::source_lines;
+use whitewater_model::store::RunDir;
 
 const POWER: &str = "nemesis = 'power', kind = 'whole', target = 'all', start = '1s', duration = '100ms'";
 const UNDER_POWER: &str = "--deterministic --workload set --schedule faults.toml --time-limit 3s";
@@ -48,8 +49,10 @@ fn a_simulation_keeps_the_messages_of_healthy_links_and_lets_none_pass_a_cut() {
     fs::write(&schedule, format!("version = 1\nfaults = [{{ {cut} }}]")).expect("a file");
     let load = "--nodes 3 --concurrency 12 --rate 200 --time-limit 3s";
     let options = format!("{load} --bug stale-read,no-quorum-check --deterministic --seed 7 --schedule");
-    let output =
-        run_once(&format!("test {options} {}", harness::shell::quote(schedule.display().to_string())), out.path());
+    let output = run_once(
+        &format!("test {options} {}", whitewater_model::shell::quote(schedule.display().to_string())),
+        out.path(),
+    );
     assert_eq!(output.status.code(), Some(1), "{}{}", stderr(&output), stdout(&output));
     let run = latest(out.path());
     let fault = &results(&run)["faults"][0];

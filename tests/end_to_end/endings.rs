@@ -1,18 +1,6 @@
 //! Tests that every end of a run leaves no processes behind, and that its record can be read.
 
 use super::{latest, processes_of, results, stderr, stdout, whitewater};
-use harness::{
-    checker::{Checker, Results, Verdict},
-    client::{Command as Request, Reply},
-    generator::{Generator, Invocation, Next},
-    history::{Event, EventType, ProcessId},
-    outcome::Completion,
-    runner::{self, Observer, Phase, RunEvent},
-    store::read_history,
-    system::raft::RaftSystem,
-    test::Test,
-    workload::Workload,
-};
 use nix::{
     sys::{
         signal::{SigHandler, Signal, kill},
@@ -33,6 +21,20 @@ use std::{
     time::{Duration, Instant},
 };
 use tokio::sync::watch;
+use whitewater_engine::{
+    client::{Command as Request, Reply},
+    runner::{self, Observer, Phase, RunEvent},
+    workload::Workload,
+};
+use whitewater_model::{
+    checker::{Checker, Results, Verdict},
+    generator::{Generator, Invocation, Next},
+    history::{Event, EventType, ProcessId},
+    outcome::Completion,
+    store::read_history,
+    test::Test,
+};
+use whitewater_systems::raft::RaftSystem;
 use workloads::Register;
 
 #[allow(unsafe_code)]

@@ -5,12 +5,12 @@ use super::{
     endings::{history_lines, signal, wait_for},
     latest, processes_of, results, stderr, stdout, whitewater,
 };
-use harness::store::read_history;
 use std::{
     fs, io,
     path::Path,
     process::{Command, Output, Stdio},
 };
+use whitewater_model::store::read_history;
 
 /// Runs the program after these shell commands, which set limits.
 fn limited(limits: &str, arguments: &str, out: &Path) -> Output {

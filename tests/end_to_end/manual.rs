@@ -1,13 +1,14 @@
 //! The manual's tables of names agree with the code, and its links lead somewhere.
 
 use super::{stdout, whitewater};
-use harness::{client::program::all_requests, exit::Exit};
 use serde_json::Value;
 use std::{
     collections::BTreeSet,
     fs,
     path::{Path, PathBuf},
 };
+use whitewater_model::exit::Exit;
+use whitewater_systems::protocol::program::all_requests;
 
 const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 

@@ -1,13 +1,6 @@
 //! Tests of nodes without the harness. They are started, killed and queried as by an operator.
 
 use super::whitewater;
-use harness::{
-    checker::{
-        Verdict,
-        raft_safety::{judge, parse},
-    },
-    world::local::Port,
-};
 use nix::{
     sys::signal::{Signal, kill},
     unistd::Pid,
@@ -18,6 +11,11 @@ use std::{
     path::{Path, PathBuf},
     process::{Child, Command, Stdio},
     time::{Duration, Instant},
+};
+use whitewater_engine::world::local::Port;
+use whitewater_model::checker::{
+    Verdict,
+    raft_safety::{judge, parse},
 };
 
 /// The greatest time to wait for any event. In a working cluster, every event happens much earlier.

@@ -58,7 +58,7 @@ fn slower(arguments: &str, is_overloaded: bool) -> String {
     let mut words: Vec<String> = arguments.split_whitespace().map(str::to_owned).collect();
     for place in 1..words.len() {
         if ["--time-limit", "--nemesis-interval"].contains(&words[place - 1].as_str()) {
-            let harness::span::Span(time) = words[place].parse().expect("a duration");
+            let whitewater_model::span::Span(time) = words[place].parse().expect("a duration");
             words[place] = format!("{}ms", 3 * time.as_millis());
         }
     }

@@ -1,8 +1,8 @@
 //! Tests of systems that others wrote. Their programs have to be installed.
 
 use super::{bad_input::refused, latest, results, retry::run_until_found, run, stderr, stdout, whitewater};
-use harness::store::read_history;
 use std::{collections::BTreeSet, fs, path::Path};
+use whitewater_model::store::read_history;
 
 #[test]
 #[ignore = "needs a sandbox and etcd"]

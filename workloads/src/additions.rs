@@ -5,14 +5,14 @@
 //! stays with it for long enough to observe stale reads.
 
 use crate::keys::Keys;
-use harness::{
+use rand::{RngExt, rngs::Xoshiro256PlusPlus};
+use serde_json::json;
+use whitewater_model::{
     generator::{Generator, Invocation, Next},
     history::{Event, EventType, ProcessId},
     seed::rng,
     test::Test,
 };
-use rand::{RngExt, rngs::Xoshiro256PlusPlus};
-use serde_json::json;
 
 /// The function name of a read.
 pub(crate) const READ: &str = "read";

@@ -4,15 +4,14 @@
 //! few anomalies between keys stay hidden.
 
 use crate::transactions::Transactions;
-use harness::{
+use whitewater_engine::{client::DataType, workload::Workload};
+use whitewater_model::{
     checker::{
         Checker,
         transactions::{KeyType, Transactions as Judge},
     },
-    client::DataType,
     generator::Generator,
     test::Test,
-    workload::Workload,
 };
 
 #[derive(Clone, Copy, Debug, Default)]

@@ -9,17 +9,16 @@
 //! While the first account has money, it only pays, and the last one only receives. Transfers with an unknown outcome can
 //! then change their balances in only one direction, and seldom hide a lost transfer.
 
-use harness::{
+use rand::{RngExt, rngs::Xoshiro256PlusPlus};
+use serde_json::{Value, json};
+use whitewater_engine::{client::DataType, workload::Workload};
+use whitewater_model::{
     checker::{self, Checker},
-    client::DataType,
     generator::{Generator, Invocation, Next},
     history::{Event, EventType, ProcessId},
     seed::rng,
     test::Test,
-    workload::Workload,
 };
-use rand::{RngExt, rngs::Xoshiro256PlusPlus};
-use serde_json::{Value, json};
 
 const OPEN: &str = "open";
 const TRANSFER: &str = "transfer";

@@ -1,18 +1,17 @@
 //! The workloads `broadcast` and `g-set`: clients add elements to one set at any node, and read the whole set. Every node
 //! has to end with every element. The two differ only in the names of their requests.
 
-use harness::{
+use rand::{RngExt, rngs::Xoshiro256PlusPlus};
+use serde_json::json;
+use std::time::Duration;
+use whitewater_engine::{client::DataType, workload::Workload};
+use whitewater_model::{
     checker::{self, Checker},
-    client::DataType,
     generator::{Generator, Invocation, Next},
     history::ProcessId,
     seed::rng,
     test::Test,
-    workload::Workload,
 };
-use rand::{RngExt, rngs::Xoshiro256PlusPlus};
-use serde_json::json;
-use std::time::Duration;
 
 const KEY: &str = "set";
 

@@ -4,20 +4,22 @@
 #[cfg(test)]
 mod tests;
 
-use harness::{
+use rand::{RngExt, rngs::Xoshiro256PlusPlus, seq::SliceRandom};
+use serde_json::Value;
+use whitewater_engine::{
+    runner::{check_commands, remarks_on_commands},
+    workload::Workload,
+};
+use whitewater_model::{
     checker::{Budget, CheckResult, Checker, Record, Remark},
     generator::{Generator, Invocation, Next},
     history::{Event, ProcessId},
-    runner::{check_commands, remarks_on_commands},
     seed,
     test::{
         CommandKind::{self, Anytime, Parallel, Serial, Singleton},
         Commands, Test,
     },
-    workload::Workload,
 };
-use rand::{RngExt, rngs::Xoshiro256PlusPlus, seq::SliceRandom};
-use serde_json::Value;
 
 /// The time after which to look again for a command that may start, in ns.
 const RETRY_NS: u64 = 20_000_000;

@@ -4,12 +4,11 @@
 //! outdated value: two increments return the same sum, or one skips a sum that no other increment can have produced.
 
 use crate::additions::Additions;
-use harness::{
+use whitewater_engine::{client::DataType, workload::Workload};
+use whitewater_model::{
     checker::{Checker, Linearizability, objects::ObjectKind},
-    client::DataType,
     generator::Generator,
     test::Test,
-    workload::Workload,
 };
 
 pub(crate) const ADD: &str = "add-and-get";

@@ -4,17 +4,16 @@
 //! They are apart from `register` and `set`, whose histories can be checked without a search.
 
 use crate::updates::{Items, Updates};
-use harness::{
+use rand::{RngExt, rngs::Xoshiro256PlusPlus};
+use serde_json::{Value, json};
+use whitewater_engine::{client::DataType, workload::Workload};
+use whitewater_model::{
     checker::{Checker, Linearizability, objects::ObjectKind},
-    client::DataType,
     generator::{Generator, Invocation, Next},
     history::{Event, ProcessId},
     seed::rng,
     test::Test,
-    workload::Workload,
 };
-use rand::{RngExt, rngs::Xoshiro256PlusPlus};
-use serde_json::{Value, json};
 
 #[derive(Clone, Copy, Debug)]
 pub struct Deletions(pub Items);

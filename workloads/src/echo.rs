@@ -1,12 +1,11 @@
 //! The echo workload: each request has to get its own text back. It shows whether a program speaks the protocol.
 
-use harness::{
+use whitewater_engine::{client::DataType, workload::Workload};
+use whitewater_model::{
     checker::{Budget, CheckResult, Checker, Record, Violation, WitnessOperation, property::Property},
-    client::DataType,
     generator::{Generator, Invocation, Next},
     history::{Operation, Outcome, ProcessId},
     test::Test,
-    workload::Workload,
 };
 
 const ECHO: &str = "echo";

@@ -6,7 +6,8 @@ use crate::{
     Register,
     register::{CAS, WithoutCas},
 };
-use harness::{checker::Checker, client::ReadConsistency, generator::Generator, test::Test, workload::Workload};
+use whitewater_engine::{client::ReadConsistency, workload::Workload};
+use whitewater_model::{checker::Checker, generator::Generator, test::Test};
 
 #[derive(Clone, Copy, Debug, Default)]
 pub struct FollowerReads;

@@ -1,17 +1,16 @@
 //! The jobs workload: clients submit jobs, take them, and acknowledge them at once, after a while, or never.
 
-use harness::{
+use rand::{RngExt, rngs::Xoshiro256PlusPlus};
+use serde_json::json;
+use std::{collections::BTreeSet, time::Duration};
+use whitewater_engine::{client::DataType, workload::Workload};
+use whitewater_model::{
     checker::{self, Checker, Patience},
-    client::DataType,
     generator::{Generator, Invocation, Next},
     history::{Event, EventType, Process, ProcessId},
     seed::rng,
     test::Test,
-    workload::Workload,
 };
-use rand::{RngExt, rngs::Xoshiro256PlusPlus};
-use serde_json::json;
-use std::{collections::BTreeSet, time::Duration};
 
 const QUEUES: [&str; 2] = ["k1", "k2"];
 /// The number of waiting jobs at which each queue stays. Real workers keep up with some queues and lag behind others, so faults

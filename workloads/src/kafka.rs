@@ -4,20 +4,19 @@
 //! The keys are numbers in quotes, as in Maelstrom. Some nodes calculate the owner of a log from that number.
 
 use crate::keys::Keys;
-use harness::{
-    checker::{Checker, MessageLog},
-    client::DataType,
-    generator::{Generator, Invocation, Next},
-    history::{Event, EventType, Process, ProcessId},
-    seed::rng,
-    test::Test,
-    workload::Workload,
-};
 use rand::{RngExt, rngs::Xoshiro256PlusPlus};
 use serde_json::{Map, Value, json};
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,
+};
+use whitewater_engine::{client::DataType, workload::Workload};
+use whitewater_model::{
+    checker::{Checker, MessageLog},
+    generator::{Generator, Invocation, Next},
+    history::{Event, EventType, Process, ProcessId},
+    seed::rng,
+    test::Test,
 };
 
 const SEND: &str = "send";

@@ -1,11 +1,11 @@
 //! The keys in use: a window that slides over `k1`, `k2`, …, unless the conventions of the test have other names.
 
-use harness::{
+use serde_json::{Value, json};
+use std::collections::VecDeque;
+use whitewater_model::{
     generator::Invocation,
     test::{Conventions, Test},
 };
-use serde_json::{Value, json};
-use std::collections::VecDeque;
 
 /// The number of operations after which a key is retired.
 pub(crate) const OPERATIONS_MAX: u32 = 120;

@@ -1,16 +1,16 @@
 //! The lease workload: clients compete for leases on a few keys, and read who holds them. A holder usually renews its lease in
 //! good time, and sometimes at the last moment or too late.
 
-use harness::{
+use rand::{RngExt, rngs::Xoshiro256PlusPlus};
+use serde_json::{Value, json};
+use whitewater_engine::workload::Workload;
+use whitewater_model::{
     checker::{Checker, Leases, Patience},
     generator::{Generator, Invocation, Next},
     history::{Event, EventType, MISMATCH, ProcessId},
     seed::rng,
     test::Test,
-    workload::Workload,
 };
-use rand::{RngExt, rngs::Xoshiro256PlusPlus};
-use serde_json::{Value, json};
 
 const KEYS: [&str; 4] = ["k1", "k2", "k3", "k4"];
 /// Many systems take only whole seconds.

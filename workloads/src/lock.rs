@@ -13,18 +13,17 @@ mod fencing;
 
 use crate::{keys::Keys, part::Part};
 use fencing::Fencing;
-use harness::{
+use rand::{RngExt, rngs::Xoshiro256PlusPlus};
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+use whitewater_engine::{client::DataType, workload::Workload};
+use whitewater_model::{
     checker::{Checker, objects::ObjectKind},
-    client::DataType,
     generator::{Generator, Invocation, Next},
     history::{Event, EventType, Process, ProcessId},
     seed::rng,
     test::Test,
-    workload::Workload,
 };
-use rand::{RngExt, rngs::Xoshiro256PlusPlus};
-use serde_json::{Value, json};
-use std::collections::BTreeMap;
 
 const ACQUIRE: &str = "acquire";
 const DRAW: &str = "draw";

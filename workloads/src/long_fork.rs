@@ -4,18 +4,20 @@
 //! The reads may be stale. But all nodes go through the same states in the same order, so no two reads may see two
 //! writes in opposite orders. If they do, a node has applied another entry than the others.
 
-use harness::{
-    checker::{self, Checker},
+use rand::{RngExt, rngs::Xoshiro256PlusPlus, seq::SliceRandom};
+use serde_json::json;
+use std::collections::VecDeque;
+use whitewater_engine::{
     client::{DataType, ReadConsistency},
+    workload::Workload,
+};
+use whitewater_model::{
+    checker::{self, Checker},
     generator::{Generator, Invocation, Next},
     history::{Event, EventType, ProcessId},
     seed::rng,
     test::Test,
-    workload::Workload,
 };
-use rand::{RngExt, rngs::Xoshiro256PlusPlus, seq::SliceRandom};
-use serde_json::json;
-use std::collections::VecDeque;
 
 const READ: &str = "read";
 const WRITE: &str = "write";

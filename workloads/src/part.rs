@@ -1,7 +1,7 @@
 //! Checks the linearizability of some of the operations of a workload, where the others have weaker guarantees or
 //! concern other objects.
 
-use harness::checker::{Budget, CheckResult, Checker, Linearizability, Record, objects::ObjectKind};
+use whitewater_model::checker::{Budget, CheckResult, Checker, Linearizability, Record, objects::ObjectKind};
 
 /// A checker of the operations with the given functions. It ignores all others.
 #[derive(Clone, Copy, Debug)]

@@ -1,15 +1,17 @@
 //! Workloads whose history is judged by other checkers than their own.
 
-use harness::{
-    checker::Checker,
+use std::sync::Arc;
+use whitewater_engine::{
     client::{Command, DataType, ReadConsistency, Reply},
+    workload::Workload,
+};
+use whitewater_model::{
+    checker::Checker,
     generator::{Generator, Invocation},
     history::Event,
     outcome::Completion,
     test::Test,
-    workload::Workload,
 };
-use std::sync::Arc;
 
 /// The operations of a workload, with another checker in place of its own.
 pub struct Promised {

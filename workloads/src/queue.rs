@@ -6,18 +6,17 @@
 //! time.
 
 use crate::keys::Keys;
-use harness::{
+use rand::{RngExt, rngs::Xoshiro256PlusPlus};
+use serde_json::json;
+use std::collections::BTreeMap;
+use whitewater_engine::{client::DataType, workload::Workload};
+use whitewater_model::{
     checker::{Checker, FifoQueue, Linearizability, objects::ObjectKind},
-    client::DataType,
     generator::{Generator, Invocation, Next},
     history::{Event, EventType, ProcessId},
     seed::rng,
     test::Test,
-    workload::Workload,
 };
-use rand::{RngExt, rngs::Xoshiro256PlusPlus};
-use serde_json::json;
-use std::collections::BTreeMap;
 
 const ENQUEUE: &str = "enqueue";
 const DEQUEUE: &str = "dequeue";

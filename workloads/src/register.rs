@@ -14,17 +14,16 @@
 //!   writes are the ones that a restart or a fail-over may lose.
 
 use crate::keys::Keys;
-use harness::{
+use rand::{RngExt, rngs::Xoshiro256PlusPlus};
+use serde_json::{Value, json};
+use whitewater_engine::{client::ReadConsistency, workload::Workload};
+use whitewater_model::{
     checker::{Checker, Linearizability},
-    client::ReadConsistency,
     generator::{Generator, Invocation, Next},
     history::{Event, EventType, MISMATCH, ProcessId},
     seed::rng,
     test::Test,
-    workload::Workload,
 };
-use rand::{RngExt, rngs::Xoshiro256PlusPlus};
-use serde_json::{Value, json};
 
 const READ: &str = "read";
 const WRITE: &str = "write";

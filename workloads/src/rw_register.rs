@@ -4,17 +4,16 @@
 //! list. But most systems have registers.
 
 use crate::transactions::Transactions;
-use harness::{
+use std::sync::Arc;
+use whitewater_engine::{client::DataType, workload::Workload};
+use whitewater_model::{
     checker::{
         Checker, WriteCycles,
         transactions::{KeyType, Transactions as Judge},
     },
-    client::DataType,
     generator::Generator,
     test::Test,
-    workload::Workload,
 };
-use std::sync::Arc;
 
 #[derive(Clone, Copy, Debug, Default)]
 pub struct RwRegister;

@@ -11,18 +11,20 @@
 mod exactly_once;
 
 use exactly_once::ExactlyOnce;
-use harness::{
-    checker::Checker,
+use rand::{RngExt, rngs::Xoshiro256PlusPlus};
+use serde_json::{Value, json};
+use std::collections::{BTreeMap, VecDeque};
+use whitewater_engine::{
     client::{DataType, EXPIRED},
+    workload::Workload,
+};
+use whitewater_model::{
+    checker::Checker,
     generator::{Generator, Invocation, Next},
     history::{Event, EventType, Process, ProcessId},
     seed::rng,
     test::Test,
-    workload::Workload,
 };
-use rand::{RngExt, rngs::Xoshiro256PlusPlus};
-use serde_json::{Value, json};
-use std::collections::{BTreeMap, VecDeque};
 
 const OPEN: &str = "open";
 const INCREMENT: &str = "increment";

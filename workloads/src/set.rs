@@ -5,12 +5,11 @@
 //! number of operations, so that reads stay short.
 
 use crate::additions::Additions;
-use harness::{
+use whitewater_engine::{client::DataType, workload::Workload};
+use whitewater_model::{
     checker::{Checker, Linearizability, SetFull, objects::ObjectKind},
-    client::DataType,
     generator::Generator,
     test::Test,
-    workload::Workload,
 };
 
 const ADD: &str = "add";

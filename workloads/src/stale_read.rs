@@ -10,12 +10,14 @@
 //! history.jsonl --model counter` reports each stale read as a violation.
 
 use crate::{additions::Additions, counter::ADD, part::Part};
-use harness::{
-    checker::{Checker, SessionGuarantees, Sessions, Staleness, objects::ObjectKind},
+use whitewater_engine::{
     client::{DataType, ReadConsistency},
+    workload::Workload,
+};
+use whitewater_model::{
+    checker::{Checker, SessionGuarantees, Sessions, Staleness, objects::ObjectKind},
     generator::Generator,
     test::Test,
-    workload::Workload,
 };
 
 const ADDITIONS: Part = Part { name: "linearizability", functions: &[ADD], kind: ObjectKind::Counter };

@@ -1,18 +1,17 @@
 //! The workloads `g-counter` and `pn-counter`: clients add small numbers to one counter at any node, and read it. Every
 //! node has to end with the same sum.
 
-use harness::{
+use rand::{RngExt, rngs::Xoshiro256PlusPlus};
+use serde_json::json;
+use std::{ops::Range, time::Duration};
+use whitewater_engine::{client::DataType, workload::Workload};
+use whitewater_model::{
     checker::{Checker, objects::ObjectKind, promise::Eventual},
-    client::DataType,
     generator::{Generator, Invocation, Next},
     history::ProcessId,
     seed::rng,
     test::Test,
-    workload::Workload,
 };
-use rand::{RngExt, rngs::Xoshiro256PlusPlus};
-use serde_json::json;
-use std::{ops::Range, time::Duration};
 
 const KEY: &str = "counter";
 

@@ -1,19 +1,18 @@
 //! Shared helpers for the tests of workloads: a plan, a system in memory that is correct or has a bug, and runs against
 //! it.
 
-use harness::{
+use rand::{RngExt, rngs::Xoshiro256PlusPlus};
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+use whitewater_engine::{client::DataType, workload::Workload};
+use whitewater_model::{
     checker::{Budget, CheckResult, Record, Verdict},
-    client::DataType,
     generator::{Generator, Invocation, Next},
     history::{Event, EventType, Process, pair},
     outcome::{CallError, Completion},
     seed::rng,
     test::Test,
-    workload::Workload,
 };
-use rand::{RngExt, rngs::Xoshiro256PlusPlus};
-use serde_json::{Value, json};
-use std::collections::BTreeMap;
 
 /// Returns a plan with this seed.
 pub(crate) fn test(seed: u64) -> Test {

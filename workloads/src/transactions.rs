@@ -2,14 +2,14 @@
 //! keys at a time.
 
 use crate::keys::Keys;
-use harness::{
+use rand::{RngExt, rngs::Xoshiro256PlusPlus};
+use serde_json::{Value, json};
+use whitewater_model::{
     generator::{Generator, Invocation, Next},
     history::{Event, EventType, ProcessId},
     seed::rng,
     test::Test,
 };
-use rand::{RngExt, rngs::Xoshiro256PlusPlus};
-use serde_json::{Value, json};
 
 /// The function name of a transaction.
 const TXN: &str = "txn";

@@ -3,15 +3,14 @@
 //! This is weaker than linearizability, but sufficient for many uses of a counter: ids may be skipped, and need not be
 //! in order.
 
-use harness::{
+use serde_json::Value;
+use whitewater_engine::{client::DataType, workload::Workload};
+use whitewater_model::{
     checker::{self, Checker},
-    client::DataType,
     generator::{Generator, Invocation, Next},
     history::ProcessId,
     test::Test,
-    workload::Workload,
 };
-use serde_json::Value;
 
 const GENERATE: &str = "generate";
 /// The number of ids that are drawn after the cluster has been healed. A system that has lost increments returns some

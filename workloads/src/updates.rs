@@ -3,14 +3,14 @@
 //! An item is deleted only after it was acknowledged, and only once, so a checker can tell each deletion from all others.
 
 use crate::keys::Keys;
-use harness::{
+use rand::{RngExt, rngs::Xoshiro256PlusPlus};
+use serde_json::{Value, json};
+use std::collections::BTreeSet;
+use whitewater_model::{
     generator::Invocation,
     history::{Event, EventType},
     test::Test,
 };
-use rand::{RngExt, rngs::Xoshiro256PlusPlus};
-use serde_json::{Value, json};
-use std::collections::BTreeSet;
 
 /// The mean number of updates between storing an item and deleting it. A store may move it to another file meanwhile.
 const LIFETIME: usize = 50;

@@ -4,16 +4,16 @@
 //! faults. One more watcher lags: it pauses, and then resumes with the connection of any other client.
 
 use crate::updates::{Items, Updates};
-use harness::{
+use rand::{RngExt, rngs::Xoshiro256PlusPlus};
+use serde_json::json;
+use whitewater_engine::workload::Workload;
+use whitewater_model::{
     checker::{ChangeStream, Checker, Patience},
     generator::{Generator, Invocation, Next},
     history::{Event, EventType, Process, ProcessId},
     seed::rng,
     test::Test,
-    workload::Workload,
 };
-use rand::{RngExt, rngs::Xoshiro256PlusPlus};
-use serde_json::json;
 
 /// A watch is short, so that even an impatient client keeps its connection.
 const WAIT_MS: u64 = 20;

@@ -7,7 +7,9 @@ use super::{
     table::spread,
 };
 use crate::{GeneratedHistory, TransactionRecipe, coordination, transactions};
-use harness::{
+use serde::Serialize;
+use std::{io::Write as _, time::Instant};
+use whitewater_model::{
     checker::{
         Budget, Verdict,
         replicas::{self, Agreement, Entries, Replica},
@@ -18,8 +20,6 @@ use harness::{
     store::read_history,
     synthetic::{Injection, Recipe, Synthetic},
 };
-use serde::Serialize;
-use std::{io::Write as _, time::Instant};
 
 /// The number of concurrent clients.
 const CLIENTS: u32 = 20;

@@ -1,7 +1,6 @@
 //! `bench deterministic`: runs a test in turns on the real machine and in a simulation, and compares what both cost.
 
 use super::{Measured, options::DeterministicOptions, table::spread};
-use harness::exit::{Exit, Failure};
 use nix::sys::{
     resource::{UsageWho, getrusage},
     time::TimeValLike,
@@ -9,6 +8,7 @@ use nix::sys::{
 use serde_json::json;
 use std::time::Instant;
 use tokio::process::Command;
+use whitewater_model::exit::{Exit, Failure};
 
 pub async fn run(options: &DeterministicOptions) -> Result<Measured, Failure> {
     let mut rounds = Vec::new();

@@ -8,9 +8,9 @@ use super::{
     table::spread,
 };
 use crate::{BenchError, ClusterSetup, RunningCluster, TRANSACTION_KEYS, Target, Wiring};
-use harness::exit::Failure;
 use serde::Serialize;
 use std::time::Duration;
+use whitewater_model::exit::Failure;
 
 /// The length of the values, in bytes.
 const VALUE_BYTES: usize = 100;

@@ -1,14 +1,14 @@
 //! Measures how long the checkers take for recorded histories with known verdicts.
 
 use super::table::{cell, spread};
-use harness::{
+use serde::Serialize;
+use std::{collections::BTreeMap, io, path::Path, time::Instant};
+use whitewater_model::{
     checker::{Budget, Checker, Linearizability, Record, Verdict},
     exit::Failure,
     memory::free_bytes,
     store::{KnownHistory, known_histories, read_any_history},
 };
-use serde::Serialize;
-use std::{collections::BTreeMap, io, path::Path, time::Instant};
 
 /// The histories of one folder that have the same model and the same verdict. Violations are counted separately,
 /// because it takes longer to prove and explain them.

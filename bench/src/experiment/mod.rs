@@ -20,13 +20,13 @@ pub use options::{BenchOptions, Experiment};
 pub use pipes::ring_node;
 
 use crate::Wiring;
-use harness::{exit::Failure, test::Test};
 use plan::{
     TestOptions,
     config::{Span, SpanRange},
 };
 use serde::Serialize;
 use std::time::Duration;
+use whitewater_model::{exit::Failure, test::Test};
 
 /// The defaults of etcd. With shorter timeouts, a busy machine could cause elections during the measurement.
 const HEARTBEAT: Duration = Duration::from_millis(100);

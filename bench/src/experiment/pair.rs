@@ -10,8 +10,9 @@ use super::{
     table::{cell, spread},
 };
 use crate::{Load, Measurement, Operation, RunningCluster, Target, Wiring};
-use harness::{exit::Failure, world::sandbox};
 use serde::Serialize;
+use whitewater_engine::world::sandbox;
+use whitewater_model::exit::Failure;
 
 const DISKS_TITLE: &str =
     "what the disks that Whitewater serves cost etcd without faults, compared with the disk below them";

@@ -3,7 +3,6 @@
 //! The nodes form a ring, and pass each message on to the next one. They measure the times themselves.
 
 use super::{Measured, options::PipesOptions, table::spread};
-use harness::{exit::Failure, net::Pipes, test::Maelstrom};
 use nix::time::{ClockId, clock_gettime};
 use plan::config::Span;
 use reports::text::count;
@@ -16,6 +15,8 @@ use std::{
     time::{Duration, Instant},
 };
 use tokio::time::{sleep, timeout};
+use whitewater_engine::net::Pipes;
+use whitewater_model::{exit::Failure, test::Maelstrom};
 
 /// The number of nodes, and the messages with which each begins, for the rate and for the latency.
 const BUSY: (usize, usize) = (3, 64);

@@ -1,13 +1,13 @@
 //! The folder for the nodes' data during a measurement.
 
-use harness::{
-    exit::Failure,
-    store::{RunDir, new_folder},
-};
 use serde::Serialize;
 use std::{
     fs, io,
     path::{Path, PathBuf},
+};
+use whitewater_model::{
+    exit::Failure,
+    store::{RunDir, new_folder},
 };
 
 /// The first fields of each measurement of clusters, as `--format json` prints them.

@@ -10,8 +10,8 @@ use super::{
     table::{cell, spread},
 };
 use crate::{ClusterSetup, Restart, RunningCluster, Wiring};
-use harness::exit::Failure;
 use serde::Serialize;
+use whitewater_model::exit::Failure;
 
 /// The results, as `--format json` prints them.
 #[derive(Debug, Serialize)]

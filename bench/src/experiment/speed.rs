@@ -8,12 +8,10 @@ use super::{
     plan, table,
 };
 use crate::{Load, Measurement, Operation, RunningCluster, Target, Wiring};
-use harness::{
-    exit::Failure,
-    system::{System, etcd::EtcdSystem},
-    test::Test,
-};
 use serde::Serialize;
+use whitewater_engine::system::System;
+use whitewater_model::{exit::Failure, test::Test};
+use whitewater_systems::etcd::EtcdSystem;
 
 const ROUNDS: usize = 1;
 const ROUNDS_BESIDE: usize = 3;

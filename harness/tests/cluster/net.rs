@@ -1,10 +1,6 @@
 //! Messages that pass through the proxy of a link.
 
 use crate::eventually;
-use harness::{
-    history::Link,
-    net::{LinkCounters, MESSAGE_BYTES_MAX, Network, Rule},
-};
 use std::{
     net::{Shutdown, SocketAddr},
     num::NonZeroU64,
@@ -16,6 +12,8 @@ use tokio::{
     net::{TcpListener, TcpSocket, TcpStream},
     time::timeout,
 };
+use whitewater_engine::net::{LinkCounters, MESSAGE_BYTES_MAX, Network, Rule};
+use whitewater_model::history::Link;
 
 pub fn frame(payload: &[u8]) -> Vec<u8> {
     let mut frame = (payload.len() as u32).to_le_bytes().to_vec();

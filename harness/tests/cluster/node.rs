@@ -1,10 +1,6 @@
 //! The nodes of the test clusters. A node is this test program, started again as a process that reports its role on its
 //! client port and constantly sends messages to each of its peers.
 
-use harness::{
-    system::{BoxFuture, NodeSpec, NodeStatus, Profile, System},
-    test::Test,
-};
 use std::{
     io::{self, Read, Write},
     net::{SocketAddr, TcpListener, TcpStream},
@@ -13,6 +9,8 @@ use std::{
     time::Duration,
 };
 use tokio::io::AsyncReadExt;
+use whitewater_engine::system::{BoxFuture, NodeSpec, NodeStatus, Profile, System};
+use whitewater_model::test::Test;
 
 /// The environment variable that makes this program a node. Its value is the node's name.
 const NAME: &str = "WHITEWATER_TEST_NODE";

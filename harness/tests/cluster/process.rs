@@ -4,12 +4,6 @@ use crate::{
     eventually,
     node::{Oddity, TestSystem, test},
 };
-use harness::{
-    cluster::Cluster,
-    history::{Link, ProcessState},
-    store::RunDir,
-    world::WorldError,
-};
 use std::{
     fs,
     os::unix::process::ExitStatusExt,
@@ -19,6 +13,11 @@ use std::{
     time::Duration,
 };
 use tempfile::TempDir;
+use whitewater_engine::{cluster::Cluster, world::WorldError};
+use whitewater_model::{
+    history::{Link, ProcessState},
+    store::RunDir,
+};
 
 /// Longer than any operation of these tests takes.
 pub const LONG: Duration = Duration::from_secs(60);

@@ -4,12 +4,12 @@ use crate::{
     eventually,
     net::{Fixture, frame, read_frame, until_closed},
 };
-use harness::net::{Distribution, LinkCounters, Rule, RuleId};
 use std::{
     num::NonZeroU64,
     time::{Duration, Instant},
 };
 use tokio::{io::AsyncWriteExt, net::TcpStream};
+use whitewater_engine::net::{Distribution, LinkCounters, Rule, RuleId};
 
 /// Longer than any test runs.
 const FOR_EVER: Duration = Duration::from_secs(3600);

@@ -5,7 +5,6 @@ use crate::{
     eventually,
     net::{Fixture, frame, read_frame, until_closed},
 };
-use harness::net::{Distribution, LinkCounters, Rule};
 use std::{
     sync::{
         Arc,
@@ -14,6 +13,7 @@ use std::{
     time::Duration,
 };
 use tokio::{io::AsyncWriteExt, net::TcpStream};
+use whitewater_engine::net::{Distribution, LinkCounters, Rule};
 
 const HOLD: Rule =
     Rule::Delay { delay: Duration::from_secs(3600), jitter: Duration::ZERO, distribution: Distribution::Uniform };

@@ -1,9 +1,7 @@
 use super::server::{Act, endpoints, places, send};
-use harness::{
-    client::{Command, Reply, RespClient, resp::RespAnswer},
-    outcome::CallError,
-};
 use std::time::Duration;
+use whitewater_engine::client::{Command, Reply, RespClient, resp::RespAnswer};
+use whitewater_model::outcome::CallError;
 
 /// Long enough never to expire in a test that does not wait for a timeout.
 const LONG: Duration = Duration::from_secs(60);

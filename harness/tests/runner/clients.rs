@@ -1,16 +1,4 @@
 use super::server::{Act, Place, endpoints, places, send};
-use harness::{
-    checker::Checker,
-    client::{Command, DataType, Endpoint, ReadConsistency, Reply},
-    generator::{Generator, Invocation, Next, Sequence, TimeLimit},
-    history::{Event, Operation, Outcome, Process, ProcessId, pair},
-    outcome::Completion,
-    runner::{Clients, Clock, Counts, wait_for_service},
-    store::{HistoryWriter, read_events},
-    system::{BoxFuture, NodeSpec, NodeStatus, System, raft::RaftSystem},
-    test::Test,
-    workload::Workload,
-};
 use serde_json::json;
 use std::{
     collections::BTreeMap,
@@ -24,6 +12,21 @@ use std::{
     time::Duration,
 };
 use tokio::sync::watch;
+use whitewater_engine::{
+    client::{Command, DataType, Endpoint, ReadConsistency, Reply},
+    runner::{Clients, Clock, Counts, wait_for_service},
+    system::{BoxFuture, NodeSpec, NodeStatus, System},
+    workload::Workload,
+};
+use whitewater_model::{
+    checker::Checker,
+    generator::{Generator, Invocation, Next, Sequence, TimeLimit},
+    history::{Event, Operation, Outcome, Process, ProcessId, pair},
+    outcome::Completion,
+    store::{HistoryWriter, read_events},
+    test::Test,
+};
+use whitewater_systems::raft::RaftSystem;
 
 /// A workload that sends `PING` with a number and records the text of the reply.
 struct Ping;
@@ -143,7 +146,7 @@ async fn a_process_is_retired_after_an_unknown_outcome() {
     assert!(processes.clone().all(|process| (8..next).contains(&process)));
     assert!(next.is_multiple_of(4));
     let retired = events.iter().filter_map(|event| match event.process {
-        Process::Client(process) if event.kind == harness::history::EventType::Info => Some(process),
+        Process::Client(process) if event.kind == whitewater_model::history::EventType::Info => Some(process),
         _ => None,
     });
     // The last process of each slot has no successor if its last operation was also the last of the slot.

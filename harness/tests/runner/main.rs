@@ -2,4 +2,6 @@
 
 mod client;
 mod clients;
+mod job;
+mod released;
 mod server;

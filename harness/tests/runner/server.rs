@@ -1,11 +1,11 @@
 //! A RESP server whose responses are chosen by the test.
 
-use harness::client::{Endpoint, Reply, ReplyReader};
 use std::sync::{Arc, Mutex};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::{TcpListener, TcpSocket, TcpStream},
 };
+use whitewater_engine::client::{Endpoint, Reply, ReplyReader};
 
 /// The server's response to a request.
 pub enum Act {

@@ -9,14 +9,16 @@ use crate::{
     recipe::{Recipe, recipes},
     recorded::Recorded,
 };
-use harness::{
+use std::path::PathBuf;
+use whitewater_engine::nemesis::Targets;
+use whitewater_model::{
     exit::{Exit, Failure},
-    nemesis::Targets,
-    series::{Keep, Outcome, Proposal, Series},
-    shrink::Symptom,
     test::NetworkKind,
 };
-use std::path::PathBuf;
+use whitewater_search::{
+    series::{Keep, Outcome, Proposal, Series},
+    shrink::Symptom,
+};
 
 /// The runs of each recipe.
 pub struct Runs {

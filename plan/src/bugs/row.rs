@@ -1,13 +1,13 @@
 //! A row of the table of bugs, and the table itself.
 
 use crate::recipe::Recipe;
-use harness::{
-    series::Outcome,
+use serde::{Serialize, Serializer, ser::SerializeStruct};
+use std::collections::BTreeMap;
+use whitewater_model::{
     statistics::{Median, Rate},
     words::markdown,
 };
-use serde::{Serialize, Serializer, ser::SerializeStruct};
-use std::collections::BTreeMap;
+use whitewater_search::series::Outcome;
 
 /// The findings for one bug.
 #[derive(Clone, Debug, Default)]

@@ -1,7 +1,7 @@
 //! Suggests a model for the operations of a history, if the user chose none or a wrong one.
 
-use harness::{history::Operation, store::is_transaction};
 use std::collections::BTreeSet;
+use whitewater_model::{history::Operation, store::is_transaction};
 
 /// Returns the name of the model that fits the operations, judging by their function names.
 pub fn fitting(operations: &[Operation]) -> Option<&'static str> {

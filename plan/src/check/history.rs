@@ -5,7 +5,9 @@ use crate::{
     promise,
     registry::{self, models},
 };
-use harness::{
+use serde_json::Value;
+use std::path::Path;
+use whitewater_model::{
     checker::{
         Checker, IMPOSSIBLE_VALUE, Record, Verdict,
         judge::{NOT_JUDGED, UNFIT, ask},
@@ -13,8 +15,6 @@ use harness::{
     },
     store::{Notation, read_any_history},
 };
-use serde_json::Value;
-use std::path::Path;
 
 /// The default model.
 const USUAL: &str = "cas-register";

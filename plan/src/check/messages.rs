@@ -1,7 +1,9 @@
 //! Checks the messages of all nodes of a Raft system together: `--model raft-messages`.
 
 use super::{Judged, Limits, too_large};
-use harness::{
+use serde::Deserialize;
+use std::path::{Path, PathBuf};
+use whitewater_model::{
     checker::{
         CheckResult, Verdict,
         raft_messages::{Cluster, RaftMessages, decode::JsonReader},
@@ -9,8 +11,6 @@ use harness::{
     store::{HistoryError, LineReader, RunDir, read_text},
     test::RaftSettings,
 };
-use serde::Deserialize;
-use std::path::{Path, PathBuf};
 
 /// A file with its next line.
 struct Source {

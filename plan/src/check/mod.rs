@@ -6,7 +6,9 @@ mod messages;
 mod run;
 mod traces;
 
-use harness::{
+use history::Model;
+use std::path::{Path, PathBuf};
+use whitewater_model::{
     checker::{
         Budget, CheckResult, Remark, Verdict,
         judge::{is_judged, is_trouble},
@@ -17,8 +19,6 @@ use harness::{
     store::{HistoryError, Recorded, RunDir, folder_of},
     verdict::Reason,
 };
-use history::Model;
-use std::path::{Path, PathBuf};
 
 /// The limits of a check.
 #[derive(Clone, Copy, Debug)]

@@ -2,19 +2,21 @@
 
 use super::{Limits, Summed, as_promised, confirmed, is_served, usable, with_remarks};
 use crate::promise;
-use harness::{
+use std::{collections::BTreeMap, fs, path::Path};
+use whitewater_engine::{
     assertions::has_content,
+    runner::{record_of, untested_operations},
+};
+use whitewater_model::{
     checker::{
         self, CheckResult, Remark, Results, Rounds, Verdict, Violation, assertions, judge::is_judged, promise::Promise,
         raft_messages,
     },
     exit::Exit,
-    runner::{record_of, untested_operations},
     store::{RunDir, read_history, read_json},
     test::Test,
     verdict::Reason,
 };
-use std::{collections::BTreeMap, fs, path::Path};
 
 /// Checks the run in the folder `path`, by the `other` promise or else by its own.
 pub fn judge(path: &Path, other: Option<Promise>, limits: Limits) -> Result<Summed, String> {

@@ -1,13 +1,13 @@
 //! Checks the traces of all nodes of a Raft system together: `--model raft-trace`.
 
 use super::{Judged, Limits};
-use harness::{
-    checker::{CheckResult, NodeTrace, Verdict, raft_safety},
-    history::trace::TraceEventKind,
-};
 use std::{
     fs,
     path::{Path, PathBuf},
+};
+use whitewater_model::{
+    checker::{CheckResult, NodeTrace, Verdict, raft_safety},
+    history::trace::TraceEventKind,
 };
 
 /// The value of `--model` that selects this check.

@@ -1,6 +1,6 @@
 //! The consistency models of Elle, which `--consistency-models` takes, and how each is checked here.
 
-use harness::{
+use whitewater_model::{
     checker::transactions::models::Model::{self, *},
     nearest,
 };

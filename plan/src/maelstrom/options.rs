@@ -2,12 +2,12 @@
 
 use crate::config::Span;
 use clap::{Args, Subcommand, builder::PossibleValuesParser};
-use harness::test::{Spread, Topology};
 use serde::de::{DeserializeOwned, IntoDeserializer, value::Error};
 use std::{
     num::{NonZeroU16, NonZeroU32},
     path::{Path, PathBuf},
 };
+use whitewater_model::test::{Spread, Topology};
 
 /// Options of `maelstrom`.
 #[derive(Debug, Args)]
@@ -53,7 +53,7 @@ pub struct NodeTestOptions {
     #[arg(short, long, value_name = "NAME", default_value = "lin-kv")]
     pub workload: String,
     /// The number of nodes, which are then named n0, n1, … [default: the five nodes n1 to n5]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=harness::net::Pipes::NODES_MAX as i64))]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=whitewater_engine::net::Pipes::NODES_MAX as i64))]
     pub node_count: Option<u16>,
     /// The name of a node; repeat it for each
     #[arg(short, long, value_name = "NAME")]

@@ -1,7 +1,9 @@
 //! The notes on verdicts that are stricter than Maelstrom's. Each has a row in docs/maelstrom.md.
 
 use super::models::Demand;
-use harness::{
+use serde_json::Value;
+use std::collections::BTreeSet;
+use whitewater_model::{
     checker::{
         Broadcast, Budget, Checker as _, IMPOSSIBLE_VALUE, Linearizability, MessageLog, Record, Results, Verdict,
         WriteCycles, promise::Eventual, property::Property, transactions::models::Model,
@@ -10,8 +12,6 @@ use harness::{
     history::{MISMATCH, Operation, Outcome},
     test::Test,
 };
-use serde_json::Value;
-use std::collections::BTreeSet;
 
 /// The checkers and properties that Maelstrom's documents demand, each with the reason why its checker may pass them.
 const ALWAYS: [(&str, &str, &str); 11] = [
@@ -80,7 +80,10 @@ impl Run<'_> {
                 .iter()
                 .any(|it| {
                     it.f == "txn"
-                        && it.error.as_deref().is_some_and(|error| error.contains(harness::outcome::UNEXPECTED))
+                        && it
+                            .error
+                            .as_deref()
+                            .is_some_and(|error| error.contains(whitewater_model::outcome::UNEXPECTED))
                 })
                 .then_some("it accepts a transaction that comes back with other steps"),
             ("transactions", _) => self.reason_for_anomaly(property),

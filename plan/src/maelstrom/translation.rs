@@ -2,14 +2,6 @@
 
 use super::{models::Demand, options::NodeTestOptions};
 use crate::{TestOptions, config::Span, registry};
-use harness::{
-    nemesis::{Aim, PlannedFault, Purpose},
-    net::grudge::Shape,
-    seed,
-    store::read_text,
-    system::maelstrom::MaelstromSystem,
-    test::{Limits, Maelstrom, Printed, Test},
-};
 use std::{
     collections::BTreeMap,
     fs::{self, File},
@@ -17,6 +9,16 @@ use std::{
     path::{Path, PathBuf},
     time::Duration,
 };
+use whitewater_engine::{
+    nemesis::{Aim, PlannedFault, Purpose},
+    net::grudge::Shape,
+};
+use whitewater_model::{
+    seed,
+    store::read_text,
+    test::{Limits, Maelstrom, Printed, Test},
+};
+use whitewater_systems::maelstrom::MaelstromSystem;
 
 const WAIT: Span = Span(Duration::from_secs(10));
 /// The shapes of Maelstrom's partitions. A run begins with one of the first two, which leave no way between their sides.
@@ -105,7 +107,7 @@ impl NodeTestOptions {
             .chain(counted.as_ref().unwrap_or(&self.nodes).iter().chain(&self.node).map(String::as_str))
             .map(str::trim);
         let names: Vec<String> = names.filter(|name| !name.is_empty()).map(str::to_owned).collect();
-        crate::within("the number of node names", names.len(), 0, harness::net::Pipes::NODES_MAX)?;
+        crate::within("the number of node names", names.len(), 0, whitewater_engine::net::Pipes::NODES_MAX)?;
         Ok(if names.is_empty() { (1..=5).map(|number| format!("n{number}")).collect() } else { names })
     }
 

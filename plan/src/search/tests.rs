@@ -1,8 +1,8 @@
 //! The trials that a search draws with the real planner.
 
 use super::*;
-use harness::search::{Measurements, State, Trial};
 use std::collections::BTreeSet;
+use whitewater_search::search::{Measurements, State, Trial};
 
 fn space(options: &str) -> Space {
     variants(&TestOptions::parse(options).expect("options")).expect("a space").spaces.remove(0)

@@ -6,13 +6,13 @@ use crate::{
     text::{listed, plural},
     wrap::beside,
 };
-use harness::{statistics::Difference, test::Test};
 use serde::Serialize;
 use std::{
     cmp::Ordering,
     collections::{BTreeMap, BTreeSet},
     fmt::Write as _,
 };
+use whitewater_model::{statistics::Difference, test::Test};
 
 /// The fields of a test that may differ between compared runs without a remark.
 const FREE: [&str; 8] = ["nemesis", "seed", "out", "program", "program_version", "binaries", "reproduce", "replay_of"];
@@ -165,7 +165,7 @@ pub fn percent(ratio: f64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use harness::checker::Performance;
+    use whitewater_model::checker::Performance;
 
     fn run(nemesis: &str, seed: u64, read_ms: f64, recovery_ms: Option<f64>) -> MeasuredRun {
         let test = Test { nemesis: vec![nemesis.to_owned()], seed, ..Test::example() };

@@ -1,15 +1,15 @@
 //! The measurements of a run that are compared with those of other runs.
 
 use crate::text::{count, millis};
-use harness::{
+use serde::{Serialize, Serializer};
+use std::{collections::BTreeMap, fmt, fs, path::Path};
+use whitewater_engine::runner::record_of;
+use whitewater_model::{
     checker::{Performance, Record, Results, performance},
     memory::free_bytes,
-    runner::record_of,
     store::{RunDir, folder_of, missing, read_history, read_json},
     test::Test,
 };
-use serde::{Serialize, Serializer};
-use std::{collections::BTreeMap, fmt, fs, path::Path};
 
 /// A quantity that is measured in each run.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

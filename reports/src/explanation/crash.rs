@@ -21,14 +21,14 @@ pub use step::{Mark, Step, StepKind};
 
 use super::{ExplainedViolation, Records, effect::FaultEffect};
 use crate::run::Run;
-use harness::{
-    cause::{Conclusion, Investigation, Suspect},
+use serde::Serialize;
+use whitewater_explain::cause::{Conclusion, Investigation, Suspect};
+use whitewater_model::{
     checker::{Violation, Witness},
     disk::{DataLoss, FileRecord},
     store::read_json,
     verdict::Accusation,
 };
-use serde::Serialize;
 
 #[derive(Clone, Debug, Serialize)]
 pub struct Crash {

@@ -1,11 +1,11 @@
 //! The values that an operation of the history wrote and saw.
 
 use crate::text::plain;
-use harness::{
+use serde_json::Value;
+use whitewater_model::{
     checker::{Violation, Witness, property::Property},
     history::{Operation, Outcome},
 };
-use serde_json::Value;
 
 /// How a read shows what was written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

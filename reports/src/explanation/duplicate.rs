@@ -7,11 +7,11 @@ use super::{
     sign::{self, Answer, Blame, Sign},
 };
 use crate::text::{at, listed, plain};
-use harness::{
+use std::{cmp::Reverse, collections::BTreeSet};
+use whitewater_model::{
     checker::{Violation, WitnessOperation, objects::WrongAnswer},
     history::{Operation, Outcome},
 };
-use std::{cmp::Reverse, collections::BTreeSet};
 
 /// Returns the first read with the element twice and the cause, if the read of the witness has an element twice. The
 /// period reaches from the addition to that read.

@@ -5,12 +5,10 @@ use crate::{
     fault_row::named,
     text::{at, listed},
 };
-use harness::{
-    history::{Effect, Fault, Link, Processes},
-    nemesis::{FaultKind, Words},
-};
 use serde::Serialize;
 use std::collections::BTreeSet;
+use whitewater_engine::nemesis::{FaultKind, Words};
+use whitewater_model::history::{Effect, Fault, Link, Processes};
 
 /// A fault, and what it did to the node that a violation or a moment is about.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

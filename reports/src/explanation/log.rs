@@ -1,6 +1,5 @@
 //! How far the log of a node reached, from its trace.
 
-use harness::history::trace::{TraceEvent, TraceEventKind};
 use serde::Serialize;
 use std::{
     fmt,
@@ -8,6 +7,7 @@ use std::{
     io::{BufRead, BufReader},
     path::Path,
 };
+use whitewater_model::history::trace::{TraceEvent, TraceEventKind};
 
 /// An entry of a log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]

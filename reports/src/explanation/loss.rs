@@ -10,8 +10,8 @@ use crate::{
     lane::State,
     text::{at, plural},
 };
-use harness::history::Fault;
 use std::cmp::Reverse;
+use whitewater_model::history::Fault;
 
 struct Case<'a, 'b> {
     records: &'b Records<'a>,

@@ -8,14 +8,14 @@ use super::{
     sign::Answer,
 };
 use crate::text::plain;
-use harness::{
-    checker::{Violation, WitnessOperation},
-    history::{Operation, Outcome},
-};
 use serde_json::Value;
 use std::{
     cmp::Reverse,
     collections::{BTreeMap, BTreeSet},
+};
+use whitewater_model::{
+    checker::{Violation, WitnessOperation},
+    history::{Operation, Outcome},
 };
 
 /// The greatest number of operations of a witness that are examined. Each takes a pass over the history.

@@ -49,22 +49,19 @@ pub use text::{CauseRow, describe, describe_fault, needless, no_faults};
 pub use violation::{ExplainedViolation, moments};
 
 use crate::{ReportError, headline::Headline, run::Run, text::at, verdict::reason_of};
-use harness::checker::property::Property;
-use harness::{
-    shell::quote,
-    {
-        checker::{Results, Violation, Witness},
-        exit::Exit,
-        history::Operation,
-        shrink::NeededFaults,
-        store::{Certainty, RunDir, read_json},
-        test::Test,
-        verdict::{Accusation, Evidence, Reason},
-    },
-};
 use moment::Moment;
 use serde::Serialize;
 use std::collections::BTreeMap;
+use whitewater_model::{
+    checker::{Results, Violation, Witness, property::Property},
+    exit::Exit,
+    history::Operation,
+    shell::quote,
+    store::{Certainty, RunDir, read_json},
+    test::Test,
+    verdict::{Accusation, Evidence, Reason},
+};
+use whitewater_search::shrink::NeededFaults;
 
 /// The property that an outage violates.
 const AVAILABILITY: &str = Property::Availability.name();

@@ -6,9 +6,9 @@ use super::{
     sign::Sign,
 };
 use crate::text::{at, between, clip, count};
-use harness::history::{MISMATCH, Operation, Outcome};
 use serde::Serialize;
 use std::{cmp::Reverse, collections::BTreeMap};
+use whitewater_model::history::{MISMATCH, Operation, Outcome};
 
 /// The number of errors, and of leaders, that are listed.
 const LISTED_MAX: usize = 3;

@@ -6,9 +6,9 @@ use crate::{
     run::Run,
     text::{count, listed},
 };
-use harness::checker::{Results, SituationKind};
 use serde::Serialize;
 use std::collections::BTreeMap;
+use whitewater_model::checker::{Results, SituationKind};
 
 /// The tested part of a run without a violation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

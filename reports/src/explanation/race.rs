@@ -5,15 +5,15 @@ use crate::{
     run::Run,
     text::{at_exactly, count, duration_of, plural},
 };
-use harness::{
-    checker::{Results, Violation},
-    nemesis::pauses,
-    shrink::Controls,
-    source_lines::{self, Activity, ActivityKind, Frame, Observations},
-    store::{RunDir, read_json},
-};
 use serde::Serialize;
 use std::{collections::BTreeMap, time::Duration};
+use whitewater_engine::nemesis::pauses;
+use whitewater_explain::source_lines::{self, Activity, ActivityKind, Frame, Observations};
+use whitewater_model::{
+    checker::{Results, Violation},
+    store::{RunDir, read_json},
+};
+use whitewater_search::shrink::Controls;
 
 const PAUSES_MAX: usize = 3;
 const FRAMES_MAX: usize = 8;

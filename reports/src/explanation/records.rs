@@ -8,12 +8,12 @@ use crate::{
     lane::{Lane, Span, State},
     life::Life,
 };
-use harness::{
+use serde::Serialize;
+use std::time::Duration;
+use whitewater_model::{
     checker::WitnessOperation,
     history::{Effect, Fault, Operation, Outcome, Processes},
 };
-use serde::Serialize;
-use std::time::Duration;
 
 /// The life of a node of which nothing is recorded.
 static UNKNOWN: Life = Life { node: String::new(), down: Vec::new(), paused: Vec::new(), is_recorded: false };

@@ -4,11 +4,11 @@ use super::{
     Crash, ExplainedViolation, Records,
     effect::{FaultEffect, hits},
 };
-use harness::{
+use whitewater_model::{
     checker::{Violation, Witness},
     history::{Effect, Fault},
-    shrink::NeededFaults,
 };
+use whitewater_search::shrink::NeededFaults;
 
 impl ExplainedViolation {
     /// Lists the faults that were enough in a replay, and drops what blames the others. In that replay, a later fault may have done

@@ -10,7 +10,7 @@ use crate::{
     lane::State,
     text::{at, between, clip, plural},
 };
-use harness::{
+use whitewater_model::{
     checker::WitnessOperation,
     history::{Fault, Operation, Outcome},
 };

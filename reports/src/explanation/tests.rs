@@ -9,14 +9,14 @@ use crate::{
     lane::{Lane, Span, State},
     life::Life,
 };
-use harness::{
+use serde_json::{Value, json};
+use whitewater_model::{
     checker::{Violation, Witness, WitnessEvent, WitnessOperation},
     history::{
         Effect, Evidence, Fault, Link, Operation, Outcome,
         trace::{Hash, TraceEvent, TraceEventKind},
     },
 };
-use serde_json::{Value, json};
 
 const MS: u64 = 1_000_000;
 const NODES: [&str; 3] = ["n1", "n2", "n3"];
@@ -390,7 +390,7 @@ fn a_node_that_ended_is_explained_by_the_fault_that_hit_it() {
     let faults = vec![full, fault(1, "power", &["n1"], (300, 900))];
     let run = Run { faults, down: vec![("n3", (499, 999))], ..Run::default() };
     let summary = "node n3 ended by itself: no answer from n1";
-    let ended = without_operations(harness::runner::PROCESS_LIVENESS, summary, Some(500), Witness::None);
+    let ended = without_operations(whitewater_engine::runner::PROCESS_LIVENESS, summary, Some(500), Witness::None);
     let explained = run.explain_violation(&ended, None);
     assert_eq!(told(&explained), ("n3", Some(0), "n3 ended under a fault that hit the disk of n3."));
     assert_eq!(explained.node.as_ref().map(super::describe).as_deref(), Some("n3, running until it ended"));
@@ -401,7 +401,8 @@ fn a_node_that_ended_is_explained_by_the_fault_that_hit_it() {
 fn a_node_that_cannot_start_is_explained_by_the_fault_that_ended_it() {
     let faults = vec![partition(0, "n3", (100, 9000)), fault(1, "power", &["n3"], (300, 400))];
     let run = Run { faults, down: vec![("n3", (301, 9000))], ..Run::default() };
-    let ended = without_operations(harness::runner::PROCESS_LIVENESS, "node n3 ended", Some(5000), Witness::None);
+    let ended =
+        without_operations(whitewater_engine::runner::PROCESS_LIVENESS, "node n3 ended", Some(5000), Witness::None);
     let explained = run.explain_violation(&ended, None);
     let (_, fault, text) = told(&explained);
     assert!(fault == Some(1) && text.starts_with("n3 ended at its start, after a fault that"), "{text}");

@@ -10,15 +10,15 @@ use super::{
     sign::{self, Answer, Blame, Sign},
 };
 use crate::text::at;
-use harness::{
+use serde::Serialize;
+use std::cmp::Reverse;
+use whitewater_engine::runner::PROCESS_LIVENESS;
+use whitewater_model::{
     checker::{Violation, Witness, WitnessEvent, WitnessOperation, assertions},
     history::{Effect, Fault, Operation, Outcome, Processes},
-    runner::PROCESS_LIVENESS,
     test::Commands,
     verdict::{Identity, Origin},
 };
-use serde::Serialize;
-use std::cmp::Reverse;
 
 /// A violation with its circumstances.
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -97,7 +97,7 @@ impl ExplainedViolation {
         let mut between = None;
         let (key, blame) = match &violation.witness {
             // The data of a node may have gone wrong at any time.
-            Witness::Operations { operations, .. } if checker == harness::checker::replicas::NAME => {
+            Witness::Operations { operations, .. } if checker == whitewater_model::checker::replicas::NAME => {
                 between = violation.time.map(|time| (0, time));
                 // The last dump has the rarer data.
                 let answer = operations.last().and_then(|dump| Answer::of(records, dump));

@@ -7,9 +7,9 @@ use crate::{
     run::Run,
     text::clip,
 };
-use harness::history::{MISMATCH, Operation, Outcome};
 use serde::Serialize;
 use std::collections::HashMap;
+use whitewater_model::history::{MISMATCH, Operation, Outcome};
 
 /// The greatest number of operations in a page, because more would make it slow to open. Of longer histories, it contains
 /// only every n-th successful operation, but all others.

@@ -4,8 +4,8 @@ use crate::{
     explanation::{Crash, Incident, Mark, Step, StepKind},
     text::at_exactly,
 };
-use harness::disk::{FileOperation, RecordedCall};
 use maud::{Markup, html};
+use whitewater_model::disk::{FileOperation, RecordedCall};
 
 /// The sizes of the picture, in pixels: the names of the files, a step, a file, and the rows above and below the files.
 const NAMES_WIDTH: usize = 230;

@@ -12,9 +12,9 @@ use crate::{
     run::Run,
     service::{self, Service},
 };
-use harness::history::Outcome;
 use maud::{Markup, PreEscaped, html};
 use serde::Serialize;
+use whitewater_model::history::Outcome;
 
 /// The greatest number of lines of a node's log, because some systems write millions.
 const LINES_MAX: usize = 1_000;

@@ -7,12 +7,12 @@ use crate::{
     run::Run,
     text::{at, count, duration, plain, plural},
 };
-use harness::{
+use maud::{Markup, html};
+use serde_json::Value;
+use whitewater_model::{
     checker::judge::NOT_JUDGED,
     history::{Effect, Fault},
 };
-use maud::{Markup, html};
-use serde_json::Value;
 
 /// The greatest number of faults in the table.
 const FAULTS: usize = 500;

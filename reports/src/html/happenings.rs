@@ -9,9 +9,9 @@ use crate::{
     run::Run,
     text::{at, at_exactly, clip, plural},
 };
-use harness::history::{Effect, Operation};
 use maud::{Markup, html};
 use std::collections::BTreeSet;
+use whitewater_model::history::{Effect, Operation};
 
 /// The greatest numbers of faults and of operations. Those nearest to the violation are taken.
 const FAULTS_MAX: usize = 300;

@@ -8,12 +8,12 @@ use crate::{
     run::Run,
     text::{at, count, duration, millis, percent, plural},
 };
-use harness::{
+use maud::{Markup, html};
+use std::collections::BTreeMap;
+use whitewater_model::{
     checker::{Availability, Stats},
     history::{Fault, Outcome},
 };
-use maud::{Markup, html};
-use std::collections::BTreeMap;
 
 const ROWS: usize = 300;
 const ERRORS: usize = 20;

@@ -5,8 +5,9 @@ use crate::{
     run::Run,
     text::at_exactly,
 };
-use harness::{checker::WitnessEvent, net::Passage, runner::MessageLine, test::client_number};
 use maud::{Markup, html};
+use whitewater_engine::{net::Passage, runner::MessageLine};
+use whitewater_model::{checker::WitnessEvent, test::client_number};
 
 /// The greatest width of all columns together, and that of one.
 const WIDTH_MAX: usize = 480;

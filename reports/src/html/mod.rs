@@ -32,9 +32,9 @@ use crate::{
     violations::title,
     write,
 };
-use harness::{store::read_json, verdict::Reason};
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use std::path::Path;
+use whitewater_model::{store::read_json, verdict::Reason};
 
 pub const STYLE: &str = include_str!("page.css");
 pub const COPY: &str = include_str!("script/copy.js");

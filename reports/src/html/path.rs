@@ -5,8 +5,8 @@ use crate::{
     explanation::{Path, PathStep, PathStepKind as Kind, Paths},
     text::at_exactly,
 };
-use harness::timeline::Party;
 use maud::{Markup, html};
+use whitewater_explain::timeline::Party;
 
 /// The greatest width of all lines together, and the distance between two, in pixels.
 const WIDTH_MAX: usize = 420;

@@ -2,9 +2,9 @@
 //! did not occur, and what has changed since the last valid run of the same plan.
 
 use crate::{previous::Previous, run::Run, text::count};
-use harness::checker::{Results, Situation, SituationKind};
 use maud::{Markup, html};
 use std::collections::BTreeMap;
+use whitewater_model::checker::{Results, Situation, SituationKind};
 
 /// The greatest number of situations whose table is unfolded at first.
 const UNFOLDED: usize = 12;

@@ -10,9 +10,9 @@ use crate::{
     run::Run,
     text::{at, clip, plural},
 };
-use harness::checker::{Witness, WitnessEvent, WitnessOperation};
 use maud::{Markup, html};
 use std::collections::BTreeSet;
+use whitewater_model::checker::{Witness, WitnessEvent, WitnessOperation};
 
 /// The length of time before and after the violation, in ns. What led to it comes before it.
 pub const BEFORE: u64 = 750_000_000;

@@ -6,8 +6,8 @@ use crate::{
     text::{at, plural},
     timeline::{Arrow, BAR, Bar, Evidence, Timeline},
 };
-use harness::checker::{Precedence, WitnessOrder};
 use maud::{Markup, html};
+use whitewater_model::checker::{Precedence, WitnessOrder};
 
 const LEFT: f64 = 96.0;
 const RIGHT: f64 = 988.0;

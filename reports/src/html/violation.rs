@@ -11,8 +11,8 @@ use crate::{
     timeline::Evidence,
     violations::title,
 };
-use harness::checker::{Violation, Witness, WitnessEvent, WitnessOperation};
 use maud::{Markup, html};
+use whitewater_model::checker::{Violation, Witness, WitnessEvent, WitnessOperation};
 
 /// The greatest length of a key, or of the list of keys of a cycle.
 const KEY: usize = 120;

@@ -2,9 +2,9 @@
 
 use super::{error, failure, save, skipped};
 use crate::ReportError;
-use harness::exit::Exit;
 use quick_junit::{Report, TestCase, TestCaseStatus, TestSuite};
 use std::{path::Path, time::Duration};
+use whitewater_model::exit::Exit;
 
 /// A completed run.
 #[derive(Clone, Debug)]

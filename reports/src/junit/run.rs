@@ -7,13 +7,15 @@ use crate::{
     headline::{Headline, found},
     run::Run,
 };
-use harness::checker::{
-    CheckResult, Results, Verdict,
-    judge::{is_gate, is_judged},
-};
-use harness::exit::Exit;
 use quick_junit::{Report, TestCase, TestCaseStatus, TestSuite};
 use std::{path::Path, time::Duration};
+use whitewater_model::{
+    checker::{
+        CheckResult, Results, Verdict,
+        judge::{is_gate, is_judged},
+    },
+    exit::Exit,
+};
 
 /// Writes the file.
 ///

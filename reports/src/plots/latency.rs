@@ -11,8 +11,8 @@ use crate::{
     palette::{self, MUTED},
     run::Run,
 };
-use harness::history::{Operation, Outcome};
 use std::path::Path;
+use whitewater_model::history::{Operation, Outcome};
 
 const PLOT: f64 = 380.0;
 

@@ -14,8 +14,8 @@ use crate::{
     service::{self, Service},
     text::{count, duration},
 };
-use harness::history::{Outcome, merged};
 use std::path::Path;
+use whitewater_model::history::{Outcome, merged};
 
 const PLOT: f64 = 280.0;
 const STRIP: f64 = 18.0;

@@ -11,11 +11,11 @@ use crate::{
     run::Run,
     timeline::{Arrow, BAR, Bar, Evidence, Timeline},
 };
-use harness::{
+use std::path::Path;
+use whitewater_model::{
     checker::{Precedence, Violation, Witness},
     history::Outcome,
 };
-use std::path::Path;
 
 const LABEL: f64 = 11.5;
 const CONTEXT: Color = Color(0xb4, 0xbb, 0xc1);

@@ -1,7 +1,6 @@
 //! The functions that no trial of a search has run: a section of its page, and a file in the format of lcov.
 
 use crate::text::{count, plural};
-use harness::source_lines::{Function, Functions, Reached};
 use maud::{Markup, html};
 use std::{
     cmp::Reverse,
@@ -9,6 +8,7 @@ use std::{
     fmt::Write,
     path::{Path, PathBuf},
 };
+use whitewater_explain::source_lines::{Function, Functions, Reached};
 
 pub const LCOV_FILE: &str = "coverage.lcov";
 /// The greatest number of groups on the page, and of functions in each.

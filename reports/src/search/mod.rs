@@ -11,13 +11,13 @@ use crate::{
     verdict,
     wrap::{COLUMNS, beside},
 };
-use harness::{
+use std::{fs, path::Path, time::Duration};
+use whitewater_model::{
     checker::{Results, Verdict},
     exit::Exit,
-    search::{Account, Finding, Group, MESSAGES_MAX, PRINTED_MAX, State, Undecided, printed_folder},
     store::RunDir,
 };
-use std::{fs, path::Path, time::Duration};
+use whitewater_search::search::{Account, Finding, Group, MESSAGES_MAX, PRINTED_MAX, State, Undecided, printed_folder};
 
 /// Returns words such as `10 clean, 1 with a finding, 2 undecided`.
 fn ends(Account { clean, with_finding, undecided, .. }: &Account) -> String {
@@ -159,7 +159,7 @@ pub fn text(state: &State, folder: &Path) -> String {
 
 /// Writes the page and the JUnit file into the folder of a search.
 pub fn write(state: &State, folder: &Path) -> Result<(), String> {
-    let coverage = functions::Coverage::of(&harness::search::reached_in(folder));
+    let coverage = functions::Coverage::of(&whitewater_search::search::reached_in(folder));
     if let Some(text) = coverage.as_ref().and_then(functions::Coverage::lcov) {
         fs::write(folder.join(functions::LCOV_FILE), text)
             .map_err(|error| format!("{}: {error}", functions::LCOV_FILE))?;

@@ -8,16 +8,16 @@ use crate::{
     text::from_here,
     verdict,
 };
-use harness::{
-    checker::{Results, Verdict},
-    search::{Case, Finding, State, Tally},
-    store::RunDir,
-};
 use maud::{Markup, PreEscaped, html};
 use std::{
     collections::{BTreeMap, BTreeSet},
     path::Path,
 };
+use whitewater_model::{
+    checker::{Results, Verdict},
+    store::RunDir,
+};
+use whitewater_search::search::{Case, Finding, State, Tally};
 
 pub const FILE: &str = "report.html";
 const MORE_STYLE: &str = "main > h2 { margin-top: 40px; } svg { max-width: 100%; }

@@ -4,9 +4,9 @@ use crate::{
     html::prose,
     text::{count, plural},
 };
-use harness::search::{PointRow, State};
 use maud::{Markup, html};
 use std::collections::BTreeSet;
+use whitewater_search::search::{PointRow, State};
 
 /// A fault, and the number of its tries at a point.
 type Way = (&'static str, fn(&PointRow) -> u64);

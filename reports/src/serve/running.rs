@@ -1,16 +1,16 @@
 //! The progress of a running test, from the files that it writes.
 
-use harness::{
-    history::{Event, EventType, Process},
-    nemesis::Schedule,
-    store::{RunDir, read_json},
-    test::Test,
-};
 use std::{
     collections::BTreeMap,
     fs::File,
     io::{self, Read, Seek, SeekFrom},
     path::Path,
+};
+use whitewater_engine::nemesis::Schedule;
+use whitewater_model::{
+    history::{Event, EventType, Process},
+    store::{RunDir, read_json},
+    test::Test,
 };
 
 /// How much of the history is read, from its end, in bytes.

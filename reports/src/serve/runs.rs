@@ -2,17 +2,17 @@
 
 use super::running::Progress;
 use crate::Headline;
-use harness::{
-    checker::Results,
-    runner::summary,
-    store::{RunDir, read_json},
-    test::Test,
-};
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs::{self, File},
     path::{Path, PathBuf},
     sync::{Mutex, PoisonError},
+};
+use whitewater_engine::runner::summary;
+use whitewater_model::{
+    checker::Results,
+    store::{RunDir, read_json},
+    test::Test,
 };
 
 /// How many folders lie between the folder and a run at most, as in `findings/redis/old/RUN`.

@@ -1,7 +1,7 @@
 //! Arrows between bars, from an operation to one that must come after it.
 
 use super::Text;
-use harness::checker::Precedence;
+use whitewater_model::checker::Precedence;
 
 /// The length of an arrowhead.
 const HEAD: f64 = 8.0;

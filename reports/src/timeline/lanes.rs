@@ -3,8 +3,8 @@
 
 use super::{Arrow, BAR, Bar, Evidence, PADDING, ProcessLane, Text, Timeline, axis};
 use crate::text::clip;
-use harness::checker::{Precedence, WitnessEdge, WitnessOperation, WitnessOrder};
 use std::collections::BTreeMap;
+use whitewater_model::checker::{Precedence, WitnessEdge, WitnessOperation, WitnessOrder};
 
 /// The height of a row within a lane: a label and the bar below it.
 const ROW: f64 = 34.0;
@@ -131,7 +131,7 @@ fn label(accused: bool, operation: &WitnessOperation, order: &WitnessOrder) -> (
 #[cfg(test)]
 mod tests {
     use super::*;
-    use harness::checker::{DeadEnd, Impossible};
+    use whitewater_model::checker::{DeadEnd, Impossible};
 
     fn operation(process: u64, index: u64, start: u64, end: Option<u64>) -> WitnessOperation {
         let outcome = if end.is_some() { "ok" } else { "info" }.to_owned();

@@ -9,7 +9,7 @@ mod words;
 pub use arrow::Arrow;
 
 use crate::axis::TimeAxis;
-use harness::{
+use whitewater_model::{
     checker::{Witness, WitnessOperation, WitnessOrder},
     history::{Outcome, event_number, numbered},
 };

@@ -9,8 +9,8 @@ use super::{
     words::{Link, WORDS, places},
 };
 use crate::text::{clip, count};
-use harness::checker::{Precedence, WitnessOperation};
 use std::collections::BTreeMap;
+use whitewater_model::checker::{Precedence, WitnessOperation};
 
 /// The width of the column with the texts.
 const COLUMN: f64 = 300.0;
@@ -234,7 +234,7 @@ impl Timeline<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use harness::checker::{WitnessEdge, WitnessOrder};
+    use whitewater_model::checker::{WitnessEdge, WitnessOrder};
 
     fn measure(text: &str) -> f64 {
         text.chars().count() as f64 * 7.0

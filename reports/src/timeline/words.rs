@@ -1,6 +1,6 @@
 //! Places the labels of arrows in the gaps between rows, so that each is on its arrow and none overlaps another.
 
-use harness::checker::Precedence;
+use whitewater_model::checker::Precedence;
 
 /// The height of a line of labels.
 pub const WORDS: f64 = 17.0;

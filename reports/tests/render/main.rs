@@ -4,13 +4,13 @@
 mod summary;
 mod synthetic;
 
-use harness::{
+use std::{collections::BTreeSet, fs, path::Path};
+use synthetic::{SECOND, Synthetic, circle, fault, invalid, stale_read, two_leaders, valid};
+use whitewater_model::{
     checker::{CheckResult, Results, Verdict, Violation, Witness},
     history::{Effect, numbered},
     store::RunDir,
 };
-use std::{collections::BTreeSet, fs, path::Path};
-use synthetic::{SECOND, Synthetic, circle, fault, invalid, stale_read, two_leaders, valid};
 
 struct Looked {
     /// The temporary folder, which is removed when this value is dropped.

@@ -4,12 +4,12 @@ use super::{
     contains_all, look_again,
     synthetic::{invalid, stale_read, two_leaders, valid},
 };
-use harness::{
+use serde_json::json;
+use std::path::Path;
+use whitewater_model::{
     checker::{CheckResult, Gap, Results, Verdict},
     history::Effect,
 };
-use serde_json::json;
-use std::path::Path;
 
 fn printed(results: &Results) -> String {
     reports::summary(results, Path::new("runs/x"))

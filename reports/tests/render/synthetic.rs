@@ -1,6 +1,9 @@
 //! Synthetic run folders. They are written with the types of the harness, so that the formats always agree.
 
-use harness::{
+use serde::Serialize;
+use serde_json::{Value, json};
+use std::{collections::BTreeMap, fs, io::Write, path::Path};
+use whitewater_model::{
     checker::{
         Availability, AvailabilityWindow, CheckResult, DeadEnd, Gap, Impossible, Precedence, Recovery, Results,
         Situation, Stats, Verdict, Violation, Witness, WitnessEdge, WitnessEvent, WitnessOperation, WitnessOrder,
@@ -12,9 +15,6 @@ use harness::{
     store::RunDir,
     test::Test,
 };
-use serde::Serialize;
-use serde_json::{Value, json};
-use std::{collections::BTreeMap, fs, io::Write, path::Path};
 
 pub const MS: u64 = 1_000_000;
 pub const SECOND: u64 = 1_000 * MS;

@@ -2,16 +2,15 @@
 
 use super::replays::Replays;
 use crate::Failure;
-use harness::{
+use std::time::Instant;
+use whitewater_engine::{nemesis::PlannedFault, simulation::Simulated};
+use whitewater_model::{
     checker::{Results, Witness},
     exit::Exit,
-    nemesis::PlannedFault,
-    shrink::NeededFaults,
-    simulation::Simulated,
     store::{RunDir, read_json, replace_json},
     verdict::{Accusation, Evidence},
 };
-use std::time::Instant;
+use whitewater_search::shrink::NeededFaults;
 
 /// These replays only shorten the explanation, so they get one part in so many of the budget.
 const SHARE: u32 = 4;

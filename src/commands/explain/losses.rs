@@ -2,16 +2,16 @@
 
 use super::replays::Replays;
 use crate::{Failure, exit::Exit};
-use harness::{
-    cause::{NodeLoss, Replayed, Replayer, investigate},
+use std::time::Instant;
+use whitewater_engine::simulation::{Record, Simulated};
+use whitewater_explain::cause::{NodeLoss, Replayed, Replayer, investigate};
+use whitewater_model::{
     checker::Results,
     disk::{FileRecord, Keeping},
-    simulation::{Record, Simulated},
     store::{RunDir, read_json, replace_json},
     verdict::{Accusation, Evidence},
     words::plural,
 };
-use std::time::Instant;
 
 /// Saves the result in the run's folder.
 pub fn find_cause(replays: &Replays, subject: &Accusation) -> Result<(), Failure> {
@@ -28,7 +28,7 @@ pub fn find_cause(replays: &Replays, subject: &Accusation) -> Result<(), Failure
         return Ok(());
     }
 
-    eprintln!("replaying the run with lost changes kept, for at most {}", harness::span::Span(replays.budget));
+    eprintln!("replaying the run with lost changes kept, for at most {}", whitewater_model::span::Span(replays.budget));
     let original = Evidence::read(run, results);
     let mut simulations = Simulations { replays, begun: Instant::now(), count: 0, subject, original };
     let investigation = investigate(subject, &losses, &mut simulations)?;

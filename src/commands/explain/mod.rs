@@ -7,10 +7,10 @@ mod replays;
 mod timeline;
 
 use crate::{Failure, cli::ExplainOptions, commands::carry_out::render, exit::Exit};
-use harness::store::{RunDir, folder_of, missing};
 use replays::Replays;
 use reports::{Explanation, Inquiry, Question, text::from_here, wrap::beside};
 use std::time::Duration;
+use whitewater_model::store::{RunDir, folder_of, missing};
 
 struct Explainer {
     run: RunDir,

@@ -9,9 +9,10 @@ use crate::{
     },
     interrupt::is_interrupted,
 };
-use harness::{series::Keep, span::Span};
 use plan::recorded::Recorded;
 use std::fs;
+use whitewater_model::span::Span;
+use whitewater_search::series::Keep;
 
 /// Keeps the replay with the fewest pauses in the run's folder.
 pub fn find_pauses(replays: &Replays) -> Result<(), Failure> {

@@ -6,19 +6,21 @@ use crate::{
     exit::Exit,
     interrupt::is_interrupted,
 };
-use harness::{
-    checker::Results,
-    nemesis::{PlannedFault, Targets},
-    simulation::{Record, Simulated},
-    store::{RunDir, read_json},
-    test::{SystemFile, Test},
-};
 use plan::recorded::Recorded;
 use std::{
     fs,
     time::{Duration, Instant},
 };
 use tempfile::TempDir;
+use whitewater_engine::{
+    nemesis::{PlannedFault, Targets},
+    simulation::{Record, Simulated},
+};
+use whitewater_model::{
+    checker::Results,
+    store::{RunDir, read_json},
+    test::{SystemFile, Test},
+};
 
 const BUDGET: Duration = Duration::from_secs(120);
 

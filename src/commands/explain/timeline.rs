@@ -2,12 +2,10 @@
 
 use super::replays::{Replay, Replays};
 use crate::Failure;
-use harness::{
-    simulation::{Record, Simulated, first_difference},
-    timeline::{self, Request, write_capture},
-};
 use reports::Inquiry;
 use std::{fs::File, io::BufWriter, os::unix::fs::OpenOptionsExt, path::Path};
+use whitewater_engine::simulation::{Record, Simulated, first_difference};
+use whitewater_explain::timeline::{self, Request, write_capture};
 
 /// Saves the paths of the writes of a violation in the run's folder.
 pub fn follow_writes(replays: &Replays, mut inquiry: Inquiry) -> Result<(), Failure> {

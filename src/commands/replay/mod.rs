@@ -13,20 +13,24 @@ use crate::{
     exit::Exit,
     interrupt::{exit_of, is_interrupted, remember_violation},
 };
-use harness::{
-    checker::Results,
+use plan::recorded::Recorded;
+use reports::wrap::beside;
+use std::collections::BTreeSet;
+use whitewater_engine::{
     nemesis::{PlannedFault, Targets},
-    series::{Keep, Outcome, Proposal, Series},
-    shell::quote,
-    shrink::RECOVERY,
     simulation::{Record, have_same_history, pack::Manifest},
+};
+use whitewater_model::{
+    checker::Results,
+    shell::quote,
     store::RunDir,
     test::{Packing, Test},
     verdict::{Accusation, Evidence},
 };
-use plan::recorded::Recorded;
-use reports::wrap::beside;
-use std::collections::BTreeSet;
+use whitewater_search::{
+    series::{Keep, Outcome, Proposal, Series},
+    shrink::RECOVERY,
+};
 
 /// A changed program makes another run, which may miss the violation by chance. So many other seeds are tried then.
 const OTHER_SEEDS: u64 = 10;

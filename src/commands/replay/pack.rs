@@ -1,17 +1,19 @@
 //! `--pack`: repeats a deterministic run, and gives it the files that the replay has read.
 
 use crate::{Failure, commands::carry_out::interruptible, interrupt::is_interrupted};
-use harness::{
+use plan::recorded::Recorded;
+use reports::wrap::beside;
+use std::path::Path;
+use whitewater_engine::{
     nemesis::{PlannedFault, Targets},
-    shell::{from_here, quote},
     simulation::{Record, Simulated, pack},
+};
+use whitewater_model::{
+    shell::{from_here, quote},
     store::RunDir,
     test::{Packing, Test},
     words::count,
 };
-use plan::recorded::Recorded;
-use reports::wrap::beside;
-use std::path::Path;
 
 pub const NOT_DETERMINISTIC: &str =
     "only a run of `test --deterministic` can be packed, because no other run repeats exactly";

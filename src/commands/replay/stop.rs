@@ -6,20 +6,22 @@ use crate::{
     exit::Exit,
     interrupt::is_interrupted,
 };
-use harness::{
-    nemesis::PlannedFault,
-    shell::quote,
-    simulation::{Record, Simulated, StoppedNode},
-    span::Span,
-    store::{RunDir, SOCKETS},
-    test::Test,
-};
 use plan::recorded::Recorded;
 use reports::wrap::beside;
 use std::{
     fs::{self, DirBuilder},
     os::unix::fs::DirBuilderExt,
     path::Path,
+};
+use whitewater_engine::{
+    nemesis::PlannedFault,
+    simulation::{Record, Simulated, StoppedNode},
+};
+use whitewater_model::{
+    shell::quote,
+    span::Span,
+    store::{RunDir, SOCKETS},
+    test::Test,
 };
 
 pub fn run((test, faults): (Test, Vec<PlannedFault>), recorded: &Recorded, time: Span) -> Result<Exit, Failure> {

@@ -1,6 +1,5 @@
 //! Carries connections from the loopback network of this machine to nodes in a sandbox.
 
-use harness::cluster::Cluster;
 use std::{
     io,
     net::{SocketAddr, TcpListener},
@@ -9,6 +8,7 @@ use tokio::{
     io::copy_bidirectional,
     net::{self, TcpStream},
 };
+use whitewater_engine::cluster::Cluster;
 
 /// Returns the addresses at which clients reach the nodes. Without `ports`, these are the nodes' own ones. Otherwise,
 /// each of these sockets leads to a node as long as the runtime exists.

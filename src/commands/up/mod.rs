@@ -9,15 +9,6 @@ use super::{
     print,
 };
 use crate::{Failure, cli::UpOptions, exit::Exit};
-use harness::{
-    cluster::Cluster,
-    disk, machine,
-    nemesis::{equipment, run_requested, suitable},
-    shell::quote,
-    store::RunDir,
-    system::{Profile, System, missing},
-    test::{Equipment, NetworkKind, Test},
-};
 use plan::{TestOptions, system_file};
 use requests::Requests;
 pub use requests::{CONTROL, Reply};
@@ -34,6 +25,17 @@ use tokio::{
     net::UnixListener,
     sync::{mpsc, watch},
     time::{sleep, timeout},
+};
+use whitewater_engine::{
+    cluster::Cluster,
+    nemesis::{equipment, run_requested, suitable},
+    system::{Profile, System, missing},
+};
+use whitewater_model::{
+    disk, machine,
+    shell::quote,
+    store::RunDir,
+    test::{Equipment, NetworkKind, Test},
 };
 
 /// Starts a cluster, and removes it when the user interrupts the program.

@@ -1,13 +1,6 @@
 //! The requests of the user: from the terminal, and from `whitewater inject`, which sends one line through a socket.
 
 use crate::{commands::print, exit::Exit};
-use harness::{
-    cluster::Cluster,
-    history::{Effect, Fault},
-    nemesis::{PlannedFault, Sink},
-    seed,
-    system::NodeStatus,
-};
 use serde::{Deserialize, Serialize};
 use std::{
     collections::BTreeMap,
@@ -27,6 +20,15 @@ use tokio::{
         watch,
     },
     time::sleep,
+};
+use whitewater_engine::{
+    cluster::Cluster,
+    nemesis::{PlannedFault, Sink},
+    system::NodeStatus,
+};
+use whitewater_model::{
+    history::{Effect, Fault},
+    seed,
 };
 
 /// The name of the socket in the folder of the cluster.

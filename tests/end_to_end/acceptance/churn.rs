@@ -1,12 +1,6 @@
 //! Tests in which clients write continuously while nodes and links fail and recover.
 
 use super::group::{Dice, Group, eventually};
-use harness::{
-    client::{Command, Reply, RespClient},
-    cluster::Cluster,
-    history::Link,
-    history::ProcessState,
-};
 use std::{
     sync::{
         Arc,
@@ -15,6 +9,11 @@ use std::{
     time::Duration,
 };
 use tokio::task::JoinHandle;
+use whitewater_engine::{
+    client::{Command, Reply, RespClient},
+    cluster::Cluster,
+};
+use whitewater_model::history::{Link, ProcessState};
 
 /// Links that lose messages. At any time, some of them are cut for a few milliseconds, each in one direction. So
 /// requests, replies, or both are lost in changing places.

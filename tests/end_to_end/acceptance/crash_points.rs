@@ -1,9 +1,9 @@
 //! Tests in which nodes crash at each of the steps where a crash is most dangerous, and restart.
 
 use super::group::{Group, eventually};
-use harness::history::ProcessState;
 use node::crash_point::CrashPoint::{self, *};
 use std::time::Duration;
+use whitewater_model::history::ProcessState;
 
 const SNAPSHOT_BYTES: u64 = 8 << 10;
 const REQUEST: Duration = Duration::from_millis(1500);

@@ -1,8 +1,9 @@
 //! Tests of clock and disk faults that are injected inside a node.
 
 use super::group::{Group, eventually};
-use harness::{client::Reply, history::ProcessState, world::OwnEnd};
 use std::time::Duration;
+use whitewater_engine::{client::Reply, world::OwnEnd};
+use whitewater_model::history::ProcessState;
 
 const REQUEST: Duration = Duration::from_millis(1500);
 

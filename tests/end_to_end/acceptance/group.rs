@@ -1,17 +1,5 @@
 //! A cluster of real processes with proxies between them, and the operations that the tests need.
 
-use harness::{
-    checker::{CheckResult, NodeTrace, Verdict, raft_safety},
-    client::{Command, Endpoint, Reply, RespClient},
-    cluster::Cluster,
-    history::Link,
-    net::LinkCounters,
-    outcome::CallError,
-    store::RunDir,
-    system::{NodeStatus, raft::RaftSystem},
-    test::Test,
-    world::OwnEnd,
-};
 use std::{
     collections::BTreeMap,
     os::unix::process::ExitStatusExt,
@@ -19,6 +7,21 @@ use std::{
     sync::Arc,
     time::{Duration, Instant, SystemTime},
 };
+use whitewater_engine::{
+    client::{Command, Endpoint, Reply, RespClient},
+    cluster::Cluster,
+    net::LinkCounters,
+    system::NodeStatus,
+    world::OwnEnd,
+};
+use whitewater_model::{
+    checker::{CheckResult, NodeTrace, Verdict, raft_safety},
+    history::Link,
+    outcome::CallError,
+    store::RunDir,
+    test::Test,
+};
+use whitewater_systems::raft::RaftSystem;
 
 /// The greatest time to wait for any event. In a working cluster, every event happens much earlier.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -325,7 +328,7 @@ impl Dice {
 
     pub fn below(&mut self, bound: usize) -> usize {
         self.throws += 1;
-        (harness::seed::derive(self.seed, &self.throws.to_string()) % bound as u64) as usize
+        (whitewater_model::seed::derive(self.seed, &self.throws.to_string()) % bound as u64) as usize
     }
 
     /// Returns `count` different nodes.

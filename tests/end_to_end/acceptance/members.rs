@@ -5,8 +5,8 @@ use super::{
     churn::Writers,
     group::{Group, eventually},
 };
-use harness::client::Reply;
 use std::time::Duration;
+use whitewater_engine::client::Reply;
 
 /// Sends a change of membership to the leader, and repeats this until it is acknowledged. Repeating a completed change
 /// is no error.

@@ -1,8 +1,8 @@
 //! Tests of the number and size of messages, as counted by the proxies.
 
 use super::group::Group;
-use harness::{client::Reply, net::LinkCounters};
 use std::time::{Duration, Instant};
+use whitewater_engine::{client::Reply, net::LinkCounters};
 
 const PAYLOAD: usize = 5_000;
 const WRITES: usize = 20;
@@ -36,7 +36,7 @@ async fn measure(group: &Group, payload: usize) -> Measured {
         if !is_done || group.leader_and_term(&all).await != (leader.clone(), term) {
             continue;
         }
-        let during = |(link, after): (&harness::history::Link, &LinkCounters)| {
+        let during = |(link, after): (&whitewater_model::history::Link, &LinkCounters)| {
             let before = before[link];
             let counters = LinkCounters {
                 messages_forwarded: after.messages_forwarded - before.messages_forwarded,

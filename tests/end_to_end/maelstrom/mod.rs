@@ -13,7 +13,7 @@ const EXAMPLE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/maelstrom")
 
 /// Runs the program in a folder, checks its exit code, and returns its output with single spaces.
 fn run(folder: &Folder, words: &str, code: i32) -> String {
-    finish(whitewater().args(harness::shell::split(words)), folder, code)
+    finish(whitewater().args(whitewater_model::shell::split(words)), folder, code)
 }
 
 fn finish(command: &mut Command, folder: &Folder, code: i32) -> String {
@@ -25,7 +25,7 @@ fn finish(command: &mut Command, folder: &Folder, code: i32) -> String {
 
 /// Tests the node with a workload and a flaw, and checks that the output has these texts.
 fn test(workload: &str, flaw: &str, options: &str, code: i32, texts: &[&str]) -> Folder {
-    let (folder, node) = (crate::folder(), harness::shell::quote(NODE));
+    let (folder, node) = (crate::folder(), whitewater_model::shell::quote(NODE));
     let usual = "--node-count 3 --time-limit 3 --rate 40 --nemesis-interval 1 --seed 1";
     let said =
         run(&folder, &format!("maelstrom test -w {workload} --bin {node} {workload} {flaw} {usual} {options}"), code);
@@ -94,7 +94,7 @@ fn what_maelstrom_fails_fails_without_a_note_and_what_it_passes_has_one() {
     thread::scope(|scope| {
         for (workload, flaw, options, text, is_stricter) in table {
             scope.spawn(move || {
-                let (folder, node) = (crate::folder(), harness::shell::quote(NODE));
+                let (folder, node) = (crate::folder(), whitewater_model::shell::quote(NODE));
                 let usual = "--node-count 3 --time-limit 3 --rate 40 --seed 1";
                 let said = run(
                     &folder,
@@ -117,7 +117,7 @@ fn the_nodes_get_no_request_and_no_path_that_maelstrom_would_not_send() {
         scope.spawn(|| test("unique-ids", "numbered", "", 0, &[]));
         // Of ten nodes, some have had no read since the last addition.
         scope.spawn(|| test("g-counter", "behind", "--node-count 10 --time-limit 2", 1, &["Lost Addition violated"]));
-        let (folder, node) = (crate::folder(), harness::shell::quote(NODE));
+        let (folder, node) = (crate::folder(), whitewater_model::shell::quote(NODE));
         fs::write(folder.path().join("lin-kv"), "").expect("a file");
         let said =
             run(&folder, &format!("maelstrom test --bin {node} lin-kv --node-count 1 --time-limit 2 --rate 100"), 0);
@@ -140,10 +140,13 @@ fn each_mistake_of_a_beginner_gets_a_sentence() {
         }
     });
     // The limit is met during the start or after it.
-    let (folder, node) = (crate::folder(), harness::shell::quote(NODE));
+    let (folder, node) = (crate::folder(), whitewater_model::shell::quote(NODE));
     let words = format!("maelstrom test -w echo --node-count 2 --time-limit 60 --bin {node} echo flood");
-    let output =
-        whitewater().args(harness::shell::split(&words)).current_dir(folder.path()).output().expect("it starts");
+    let output = whitewater()
+        .args(whitewater_model::shell::split(&words))
+        .current_dir(folder.path())
+        .output()
+        .expect("it starts");
     let said = (stdout(&output) + &stderr(&output)).split_whitespace().collect::<Vec<_>>().join(" ");
     assert!(!output.status.success() && said.contains("has over 64 MiB of unread messages"), "{said}");
 }
@@ -203,7 +206,7 @@ fn a_link_runs_a_challenge_with_its_limits_and_names_idle_options() {
 #[test]
 #[ignore = "needs Python"]
 fn each_fault_of_links_hits_single_messages_of_a_described_node() {
-    let (folder, file) = (crate::folder(), harness::shell::quote(format!("{EXAMPLE}/broadcast.toml")));
+    let (folder, file) = (crate::folder(), whitewater_model::shell::quote(format!("{EXAMPLE}/broadcast.toml")));
     // A link carries only about 20 messages a second, so a mild fault would often hit none of them.
     let faults = [
         ("partition", "shape = 'halves'"),
@@ -238,8 +241,11 @@ fn each_fault_of_links_hits_single_messages_of_a_described_node() {
 fn a_restarted_node_gets_init_again_and_its_loss_is_drawn_explained_and_replayed() {
     // The script does not replace itself, so a kill has to reach its child.
     let folder = crate::folder();
-    fs::write(folder.path().join("start.sh"), format!("{} broadcast no-retries\n", harness::shell::quote(NODE)))
-        .expect("a file");
+    fs::write(
+        folder.path().join("start.sh"),
+        format!("{} broadcast no-retries\n", whitewater_model::shell::quote(NODE)),
+    )
+    .expect("a file");
     fs::write(folder.path().join("node.toml"), "[maelstrom]\ncommand = ['sh', 'start.sh']\nworkload = 'broadcast'")
         .expect("a file");
     let kill = "version = 1\n[[faults]]\nnemesis = 'kill'\nnodes = ['n0']\nstart = '1s'\nduration = '200ms'";

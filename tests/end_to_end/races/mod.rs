@@ -271,7 +271,7 @@ fn measuring_the_functions_changes_no_run() {
     assert_has(&system.run("replay latest --out measured", 0), &["exact: the same fingerprint"]);
     let mut runs = fs::read_dir(out).unwrap().map(|entry| entry.unwrap().path().join("code.json"));
     let measured = runs.find_map(|path| fs::read(path).ok()).unwrap();
-    let measured: harness::source_lines::Observations = serde_json::from_slice(&measured).unwrap();
+    let measured: whitewater_explain::source_lines::Observations = serde_json::from_slice(&measured).unwrap();
     assert!(measured.reached.values().any(|offsets| offsets.len() > 3), "{measured:?}");
 }
 

@@ -1,6 +1,6 @@
 use super::*;
 use crate::testing::{Mistake, accepts_correct_and_rejects, check, run};
-use harness::{
+use whitewater_model::{
     checker::Verdict,
     history::{Event, EventType},
 };

@@ -1,11 +1,11 @@
 use super::*;
 use crate::testing::test;
-use harness::{
+use std::collections::BTreeMap;
+use whitewater_model::{
     checker::{Budget, CheckResult, Record, Verdict},
     history::{Process, pair},
     outcome::{CallError, Completion},
 };
-use std::collections::BTreeMap;
 
 /// A bug of the simulated system, which shows at one operation in a hundred.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,6 +1,6 @@
 use super::*;
-use harness::history::{EventType, Process};
 use std::collections::BTreeSet;
+use whitewater_model::history::{EventType, Process};
 
 #[test]
 fn each_command_runs_only_beside_those_that_its_name_allows() {

@@ -3,8 +3,8 @@ use crate::{
     additions::READ,
     testing::{Mistake, accepts_correct_and_rejects, check, run},
 };
-use harness::{checker::Verdict, history::EventType};
 use serde_json::json;
+use whitewater_model::{checker::Verdict, history::EventType};
 
 #[test]
 fn correct_counters_are_right_and_others_are_not() {

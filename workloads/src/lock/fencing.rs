@@ -14,13 +14,13 @@
 //! locks can be checked independently.
 
 use super::{ACQUIRE, APPEND, DRAW, READ, RELEASE, token};
-use harness::{
+use std::collections::BTreeMap;
+use whitewater_model::{
     checker::{
         Budget, CheckResult, Checker, Record, Violation, Witness, WitnessOperation, WitnessOrder, property::Property,
     },
     history::{Operation, Outcome},
 };
-use std::collections::BTreeMap;
 
 /// The property that tokens increase from one draw to the next.
 const TOKENS_GROW: &str = Property::FencingTokensGrow.name();

@@ -1,6 +1,6 @@
 use super::*;
 use crate::testing::test;
-use harness::{
+use whitewater_model::{
     checker::{Budget, CheckResult, Record, Verdict},
     history::pair,
     outcome::{CallError, Completion},

@@ -1,12 +1,12 @@
 use super::*;
 use crate::testing::test;
-use harness::{
+use serde_json::Value;
+use std::collections::{BTreeMap, BTreeSet};
+use whitewater_model::{
     checker::{Budget, CheckResult, Record, Verdict},
     history::{Process, pair},
     outcome::{CallError, Completion},
 };
-use serde_json::Value;
-use std::collections::{BTreeMap, BTreeSet};
 
 /// Three nodes, which lag behind the log by different numbers of writes. If `swaps` is set, the last node sometimes has
 /// the two latest writes in the opposite order.

@@ -1,6 +1,6 @@
 //! Checks the models of Elle that lie between two promises: the weaker promise, without some anomalies that it allows.
 
-use harness::{
+use whitewater_model::{
     checker::{
         Budget, CheckResult, Checker, Record, Remark, Rounds, Transactions, Verdict, Violation, Witness,
         judge::ALLOWED, transactions::KeyType,

@@ -1,15 +1,15 @@
 //! The requests of Maelstrom's clients.
 
 use crate::{kafka::Consumer, keys::Keys};
-use harness::{
+use rand::{RngExt, rngs::Xoshiro256PlusPlus};
+use serde_json::{Value, json};
+use std::collections::{BTreeMap, BTreeSet};
+use whitewater_model::{
     generator::{Generator, Invocation, Next},
     history::{Event, EventType, Process, ProcessId},
     seed::rng,
     test::Test,
 };
-use rand::{RngExt, rngs::Xoshiro256PlusPlus};
-use serde_json::{Value, json};
-use std::collections::{BTreeMap, BTreeSet};
 
 /// The number of different values in `lin-kv`.
 const VALUES: u64 = 5;

@@ -8,12 +8,11 @@ mod tests;
 
 use anomalies::Forbidding;
 use generators::{Constant, Logs, Registers, Transactions};
-use harness::{
+use whitewater_engine::{client::DataType, workload::Workload};
+use whitewater_model::{
     checker::{Checker, Durability, WriteCycles, transactions::KeyType},
-    client::DataType,
     generator::Generator,
     test::Test,
-    workload::Workload,
 };
 
 /// The checkers of a workload, with the requests of Maelstrom.

@@ -1,6 +1,8 @@
 use super::*;
 use crate::{Append, Kafka, Promised, Register, RwRegister, Sum, UniqueIds};
-use harness::{
+use serde_json::{Value, json};
+use std::{sync::Arc, time::Duration};
+use whitewater_model::{
     checker::{
         Budget, Record, Verdict,
         transactions::{Isolation, models::Model},
@@ -9,8 +11,6 @@ use harness::{
     history::{Event, EventType, Process, pair},
     test::Maelstrom,
 };
-use serde_json::{Value, json};
-use std::{sync::Arc, time::Duration};
 
 const REQUESTS: u64 = 6000;
 

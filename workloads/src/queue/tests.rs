@@ -1,7 +1,7 @@
 use super::*;
 use crate::testing::{Mistake, accepts_correct_and_rejects, check, run};
-use harness::checker::Verdict;
 use std::collections::BTreeSet;
+use whitewater_model::checker::Verdict;
 
 #[test]
 fn correct_queues_are_right_and_others_are_not() {

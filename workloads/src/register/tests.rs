@@ -3,12 +3,12 @@ use crate::{
     keys::{LOST_MAX, OLDER_MAX, OPERATIONS_MAX, RECENT_MAX},
     testing::test,
 };
-use harness::{
+use std::collections::{BTreeMap, BTreeSet};
+use whitewater_model::{
     history::Process,
     outcome::{CallError, Completion},
     test::Pacing,
 };
-use std::collections::{BTreeMap, BTreeSet};
 
 const MILLISECOND: u64 = 1_000_000;
 

@@ -9,12 +9,12 @@
 //! These checks are cheap and sound, because a correct counter always passes them. They detect more if fewer commands
 //! are in flight at a time.
 
-use harness::{
+use serde_json::Value;
+use std::collections::{BTreeMap, btree_map::Entry};
+use whitewater_model::{
     checker::{Budget, CheckResult, Checker, Record, Violation, Witness, WitnessOperation, WitnessOrder},
     history::{EventIndex, Operation, Outcome},
 };
-use serde_json::Value;
-use std::collections::{BTreeMap, btree_map::Entry};
 
 /// A checker of counters that are incremented in sessions.
 #[derive(Clone, Copy, Debug, Default)]

@@ -1,10 +1,10 @@
 use super::*;
-use harness::{
+use std::collections::BTreeSet;
+use whitewater_model::{
     checker::{Budget, CheckResult, Record, Verdict},
     history::pair,
     outcome::{CallError, Completion},
 };
-use std::collections::BTreeSet;
 
 /// A bug of the simulated system.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -4,9 +4,9 @@ use crate::{
     keys::OPERATIONS_MAX,
     testing::{Mistake, accepts_correct_and_rejects, check, run},
 };
-use harness::{checker::Verdict, history::EventType};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
+use whitewater_model::{checker::Verdict, history::EventType};
 
 #[test]
 fn correct_sets_are_right_and_others_are_not() {

@@ -3,15 +3,15 @@ use crate::{
     additions::READ,
     testing::{Mistake, run, test},
 };
-use harness::{
+use rand::RngExt;
+use serde_json::json;
+use std::collections::BTreeMap;
+use whitewater_model::{
     checker::{Budget, CheckResult, Linearizability, NodeTrace, Record, Verdict},
     generator::Next,
     history::{Event, EventType, Operation, Process, pair, trace},
     seed::rng,
 };
-use rand::RngExt;
-use serde_json::json;
-use std::collections::BTreeMap;
 
 type State = BTreeMap<String, u64>;
 

@@ -1,6 +1,6 @@
 use super::*;
 use crate::testing::{Mistake, accepts_correct_and_rejects, check, run};
-use harness::{
+use whitewater_model::{
     checker::Verdict,
     history::{Event, EventType},
 };
@@ -30,7 +30,7 @@ fn a_violation_names_both_who_got_the_id() {
     let result = check(&UniqueIds, events);
     assert_eq!(result.verdict, Verdict::Invalid);
     assert_eq!(result.violations.len(), 1);
-    let harness::history::Process::Client(process) = process else { panic!("a client") };
+    let whitewater_model::history::Process::Client(process) = process else { panic!("a client") };
     let words = format!("process {process} and process 1000000");
     let summary = &result.violations[0].summary;
     assert!(summary.starts_with(&words) && summary.ends_with(&format!("both got the id {first}")), "{summary}");

@@ -2,7 +2,7 @@
 
 use super::{Incident, NodeRecords, Step, StepKind, step::describe};
 use crate::text::{at, plural};
-use harness::disk::CallResult;
+use whitewater_model::disk::CallResult;
 
 impl NodeRecords<'_> {
     /// Returns sentences about the last call that failed before this time, if one did. The error that follows a short write

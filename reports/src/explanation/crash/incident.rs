@@ -8,18 +8,18 @@ use crate::{
     },
     text::{at, clip, plural},
 };
-use harness::{
-    disk::{CallResult, Unsynced},
-    history::{Effect, Fault},
-    nemesis::{FaultKind, Need},
-    store::OutputStart,
-};
 use serde::Serialize;
 use std::{
     fs::File,
     io::{Read, Seek, SeekFrom},
     ops::Range,
     path::Path,
+};
+use whitewater_engine::nemesis::{FaultKind, Need};
+use whitewater_model::{
+    disk::{CallResult, Unsynced},
+    history::{Effect, Fault},
+    store::OutputStart,
 };
 
 /// The number of lines from each stream of the output, and the bytes in which they are looked for.

@@ -2,13 +2,13 @@
 
 use super::{NodeRecords, step::describe};
 use crate::text::{at, listed, plural};
-use harness::{
-    cause::{Conclusion, Investigation, Suspect},
+use serde::Serialize;
+use std::collections::BTreeSet;
+use whitewater_explain::cause::{Conclusion, Investigation, Suspect};
+use whitewater_model::{
     checker::{Violation, Witness},
     disk::{CallResult, ChangeId, Extent, FileOperation, LostChange, RecordedCall},
 };
-use serde::Serialize;
-use std::collections::BTreeSet;
 
 /// The greatest number of changes that the text names.
 const NAMED_MAX: usize = 2;

@@ -2,13 +2,13 @@
 
 use super::Step;
 use crate::run::Run;
-use harness::source_lines::{self, Frame};
 use serde::Serialize;
 use std::{
     collections::BTreeSet,
     fmt,
     path::{Path, PathBuf},
 };
+use whitewater_explain::source_lines::{self, Frame};
 
 /// The number of names at the end of a path that stand for a source file. Compilers record long absolute paths.
 const PATH_NAMES: usize = 2;

@@ -2,16 +2,16 @@
 
 use super::{Incident, NodeRecords, source::Caller};
 use crate::text::{clip, count, plural};
-use harness::{
-    cause::Suspect,
+use serde::Serialize;
+use std::{collections::BTreeSet, io};
+use whitewater_explain::cause::Suspect;
+use whitewater_model::{
     checker::{Violation, Witness, WitnessEvent, WitnessOperation},
     disk::{CallResult, DataLoss, Extent, FileOperation, RecordedCall},
     history::{Operation, Outcome},
     store::read_json,
     test::CommandKind,
 };
-use serde::Serialize;
-use std::{collections::BTreeSet, io};
 
 /// The number of operations that are shown with their neighbours.
 const CENTRAL_MAX: usize = 3;

@@ -6,15 +6,13 @@ use crate::{
     fault_row::named,
     text::{at_exactly, clip, duration},
 };
-use harness::{
-    history::{Effect, Fault},
-    nemesis::sent_at,
-    timeline::{Action, Event, Flow, FlowId, Parties, Party},
-};
 use std::{
     cmp::Reverse,
     collections::{BTreeMap, VecDeque},
 };
+use whitewater_engine::nemesis::sent_at;
+use whitewater_explain::timeline::{Action, Event, Flow, FlowId, Parties, Party};
+use whitewater_model::history::{Effect, Fault};
 
 const FAULTS_MAX: usize = 64;
 const RECENT_MAX: usize = 512;

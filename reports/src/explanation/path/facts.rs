@@ -7,11 +7,9 @@ use super::{
     trail::{FileCopy, Removal, Trail},
 };
 use crate::text::{at, at_exactly, clip, listed, plural};
-use harness::{
-    history::{Operation, Outcome},
-    timeline::{Party, excerpt},
-};
 use std::collections::{BTreeMap, BTreeSet};
+use whitewater_explain::timeline::{Party, excerpt};
+use whitewater_model::history::{Operation, Outcome};
 
 const LISTED_MAX: usize = 3;
 const PAIRS_MAX: usize = 20;

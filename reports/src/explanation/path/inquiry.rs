@@ -16,18 +16,20 @@ use crate::{
     run::Run,
     text::{at, plural},
 };
-use harness::{
+use std::{collections::BTreeMap, io};
+use whitewater_engine::nemesis::sent_at;
+use whitewater_explain::{
+    source_lines,
+    timeline::{self, Action, Marks, Parties, Party, Request},
+};
+use whitewater_model::{
     checker::Violation,
     exit::Exit,
     history::Fault,
-    nemesis::sent_at,
-    source_lines,
     store::{RunDir, read_json, replace_json},
     test::Commands,
-    timeline::{self, Action, Marks, Parties, Party, Request},
     verdict::{Evidence, Manner},
 };
-use std::{collections::BTreeMap, io};
 
 const STRINGS_MAX: usize = 8;
 const STRING_BYTES_MAX: usize = 1024;

@@ -24,8 +24,8 @@ pub use inquiry::Inquiry;
 pub use nearby::{Category, Happening};
 
 use crate::run::Run;
-use harness::{checker::Violation, store::read_json};
 use serde::{Deserialize, Serialize};
+use whitewater_model::{checker::Violation, store::read_json};
 
 /// The number of faults whose messages are shown.
 const EXCHANGES_MAX: usize = 2;

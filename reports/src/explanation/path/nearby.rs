@@ -2,9 +2,9 @@
 
 use super::trail::short;
 use crate::text::{count, plural};
-use harness::timeline::{Action, Event, FileCall, Flow, Parties, Party, excerpt};
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
+use whitewater_explain::timeline::{Action, Event, FileCall, Flow, Parties, Party, excerpt};
 
 const EVENTS_MAX: usize = 1000;
 const EXCERPT_BYTES: usize = 120;

@@ -11,11 +11,9 @@ use crate::{
     fault_row::named,
     text::{at, at_exactly, clip, count, duration},
 };
-use harness::{
-    history::{Effect, Outcome},
-    timeline::Party,
-};
 use std::collections::{BTreeMap, BTreeSet};
+use whitewater_explain::timeline::Party;
+use whitewater_model::history::{Effect, Outcome};
 
 /// A process has at most so many steps of one kind for each receiver or file, and so many again in the last exchange.
 const REPEATS_MAX: usize = 2;

@@ -10,13 +10,13 @@ use crate::{
     operation::Sentence,
     text::clip,
 };
-use harness::{
+use std::cmp::Reverse;
+use whitewater_engine::runner::start_of_long_value;
+use whitewater_explain::timeline::Marks;
+use whitewater_model::{
     checker::{Violation, Witness, WitnessOperation},
     history::{Operation, Outcome},
-    runner::start_of_long_value,
-    timeline::Marks,
 };
-use std::cmp::Reverse;
 
 /// Each mark makes it likelier that the replay differs from the run.
 const VALUES_MAX: usize = 2;
@@ -46,7 +46,7 @@ pub(super) struct Case<'a> {
 
 impl<'a> Subject<'a> {
     pub fn of_string(string: &str) -> Subject<'a> {
-        let title = clip(&harness::timeline::excerpt(string.as_bytes()), TITLE_LETTERS);
+        let title = clip(&whitewater_explain::timeline::excerpt(string.as_bytes()), TITLE_LETTERS);
         Subject { title, operation: None, forms: vec![string.into()], is_marked: false }
     }
 }

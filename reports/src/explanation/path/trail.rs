@@ -1,11 +1,11 @@
 //! Collects the places at which the bytes of each subject appear in a timeline, and what becomes of each copy in a file.
 
 use super::subject::Subject;
-use harness::{
-    disk::{Extent, FileOperation, FileRecord, RecordedCall},
-    timeline::{Action, Event, FileCall, FileNumber, Flow, Found, Parties, Party, Scanner, in_data, is_for_whitewater},
-};
 use std::{collections::BTreeMap, ops::Range};
+use whitewater_explain::timeline::{
+    Action, Event, FileCall, FileNumber, Flow, Found, Parties, Party, Scanner, in_data, is_for_whitewater,
+};
+use whitewater_model::disk::{Extent, FileOperation, FileRecord, RecordedCall};
 
 /// The greatest number of sightings of a subject that are kept for each party.
 const SIGHTINGS_MAX: usize = 3000;

@@ -2,11 +2,9 @@
 
 use super::inquiry::{Scene, sources};
 use crate::text::{at, plural};
-use harness::{
-    store::RunDir,
-    timeline::{Action, Event, Flow, FlowId, Parties, Party, WaitingThread, excerpt},
-};
 use std::collections::BTreeMap;
+use whitewater_explain::timeline::{Action, Event, Flow, FlowId, Parties, Party, WaitingThread, excerpt};
+use whitewater_model::store::RunDir;
 
 const SENTENCES_MAX: usize = 6;
 /// A wait that begins within this time of an outage, in ns, may be its cause.

@@ -1,0 +1,132 @@
+//! The gaps that show only when a run is over: operations and faults that have tested too little.
+
+use super::{
+    facts::Facts,
+    fail_over,
+    shown::{Service, untested, untested_operations},
+    traffic,
+    warnings::late_service,
+};
+use crate::{
+    checker::{
+        CheckResult, Record, Remark, Situation, Verdict, assertions,
+        judge::{is_gate, is_judged},
+        raft_messages, replicas,
+    },
+    history::Outcome,
+    nemesis,
+    runner::workload::{actors::kind_of, long_values},
+    verdict::{Gap, GapKind, LOGS, NETWORK, OWN_CHECK, PROCESSES, RECORD, Topic, Weight},
+};
+use std::collections::BTreeMap;
+
+/// The reason for exit code 4 if operations succeeded, but no checker could judge them.
+pub const NOTHING_TO_JUDGE: &str = "no checker had anything to judge";
+
+fn is_served(record: &Record) -> bool {
+    record.operations.iter().any(|operation| operation.outcome == Outcome::Ok)
+}
+
+/// `unseen` is the remark on writes that no read has seen.
+pub(crate) fn of_operations(
+    facts: &Facts,
+    record: &Record,
+    checkers: &BTreeMap<String, CheckResult>,
+    unseen: Option<Remark>,
+) -> Vec<Gap> {
+    let test = &facts.sources.test;
+    let mut gaps = Vec::from_iter(nothing_judged(is_served(record), checkers));
+    if !is_served(record) {
+        return gaps;
+    }
+    let remark = |sentence| Gap::remark(GapKind::Operations, sentence, false);
+    for (sentence, is_decisive) in untested_operations(record, test) {
+        gaps.push(Gap::remark(GapKind::Operations, sentence, is_decisive));
+    }
+    gaps.extend(late_service(checkers, facts.progress.aftermath.as_ref(), record).map(remark));
+    let unreached =
+        Vec::from_iter(facts.assertions.situations().filter(|it| it.count == 0 && !test.requires_assertions));
+    gaps.extend(assertions::gap(unreached.iter().map(|it| it.name.as_str())).map(remark));
+    if let Some(sentence) = facts.assertions.silence() {
+        gaps.push(Gap::remark(GapKind::Skipped { topic: Topic::SilentAssertions }, sentence, false));
+    }
+    gaps.extend(test.value_bytes.and_then(|most| long_values::shortfall(&record.operations, most)).map(remark));
+
+    let is_content = |name| is_gate(name) || checkers.get(name).is_some_and(|result| result.verdict == Verdict::Valid);
+    if is_content(RECORD) {
+        let mut remarks = Vec::new();
+        // The remarks of checkers assume a correct history.
+        if facts.checkers.iter().all(|checker| is_content(checker.name())) {
+            remarks.extend(unseen);
+            remarks.extend(facts.checkers.iter().flat_map(|checker| checker.remarks(record)));
+        }
+        gaps.extend(kind_of(test).gaps(record, &facts.command_ends, remarks));
+    }
+    gaps
+}
+
+/// Returns a gap if no checker has judged what clients saw.
+pub(crate) fn nothing_judged(is_served: bool, checkers: &BTreeMap<String, CheckResult>) -> Option<Gap> {
+    // The harness's checks of itself, and the fact that no node crashed, say nothing about the behaviour of the nodes.
+    let besides = [
+        RECORD,
+        PROCESSES,
+        NETWORK,
+        LOGS,
+        OWN_CHECK,
+        traffic::PROTOCOL,
+        assertions::NAME,
+        assertions::GATE,
+        raft_messages::NAME,
+        replicas::NAME,
+    ];
+    let others = checkers.iter().filter(|(name, _)| !besides.contains(&name.as_str()));
+    let (gates, others): (Vec<_>, Vec<_>) = others.partition(|(name, _)| is_gate(name));
+    let judges = if others.is_empty() { gates } else { others };
+    let sentence = match is_served {
+        false => "no operation succeeded: nothing was tested",
+        true if judges.iter().all(|(_, result)| !is_judged(result)) => NOTHING_TO_JUDGE,
+        true => return None,
+    };
+    Some(Gap::remark(GapKind::Operations, sentence, true))
+}
+
+/// `is_undisturbed` says that nothing has ended the run early, so that it should have had its faults and its fail-over.
+pub(crate) fn of_faults(facts: &Facts, record: &Record, coverage: &[Situation], is_undisturbed: bool) -> Vec<Gap> {
+    let test = &facts.sources.test;
+    if !is_served(record) {
+        return Vec::new();
+    }
+    let has_fail_overs = facts.profile.has_links && test.demands_service();
+    let needed = match facts.are_named {
+        // Without a fail-over, no other node can serve in place of one that is down.
+        _ if !has_fail_overs || !kind_of(test).shows_service() || facts.are_scheduled => Service::Ever,
+        true => Service::DuringEach,
+        false => Service::DuringAny,
+    };
+    let untested = untested(&test.nemesis, needed, record);
+    let remark = |sentence| Gap::remark(GapKind::Faults, sentence, false);
+    let mut gaps = match test.demands_service() {
+        true if facts.are_named && !is_undisturbed => Vec::new(),
+        true => of_nemeses(&untested, test.nemesis.len(), facts.are_named),
+        // Many such nodes need no messages to each other, or only a few of their links.
+        false => untested.into_iter().map(remark).collect(),
+    };
+    gaps.extend(nemesis::gaps(&record.faults, &record.nodes).map(remark));
+    if has_fail_overs && is_undisturbed {
+        let missing = fail_over::missing(test, record, coverage, facts.leaders.as_ref(), facts.are_scheduled);
+        gaps.extend(missing.map(|missing| Gap::remark(GapKind::Faults, missing.sentence, missing.is_decisive)));
+    }
+    gaps
+}
+
+/// Each nemesis that the user has named has to be tested. Of `all` or of a swarm, half are enough.
+pub(crate) fn of_nemeses(untested: &[String], all: usize, are_named: bool) -> Vec<Gap> {
+    let weight = if are_named { Weight::ProvesNothing } else { Weight::Warning };
+    let mut gaps = Vec::from_iter(untested.iter().map(|sentence| Gap::new(GapKind::Faults, weight, sentence)));
+    if !are_named && untested.len() * 2 > all {
+        let sentence = format!("only {} of {all} nemeses were tested", all.saturating_sub(untested.len()));
+        gaps.push(Gap::remark(GapKind::Faults, sentence, true));
+    }
+    gaps
+}

@@ -1,0 +1,229 @@
+//! Checks that a cluster has come back whole after the faults: each node is ready, and all acknowledged data can be read.
+
+use super::final_reads::{FinalReads, Reader, Unanswered, acknowledged, keys};
+use crate::{
+    checker::{Record, Rounds},
+    client::ReadConsistency,
+    cluster::{Cluster, end::NodeEnd},
+    future::join_all,
+    history::{Invocation, ProcessId},
+    mask::plain,
+    runner::{Clients, check::fail_over::Leaders, workload::clients::told},
+    span::Span,
+    verdict::Rule,
+    world::{ProcessState, WorldError},
+};
+use std::{
+    collections::BTreeSet,
+    io,
+    sync::Arc,
+    time::{Duration, Instant},
+};
+use tokio::{sync::watch, task::spawn_blocking, time::timeout};
+
+/// A supervised node has recovered when it has not failed for this time.
+const STEADY: Duration = Duration::from_secs(5);
+/// The number of keys that a sentence lists.
+const KEYS_MAX: usize = 3;
+/// The pause before a further round of final reads. It doubles each time, because each round starts new clients.
+const PAUSE_MIN: Duration = Duration::from_millis(100);
+const PAUSE_MAX: Duration = Duration::from_secs(1);
+/// The number of rounds after the time for recovery. Usually the first decides, but a queue may never become empty.
+const LATE_ROUNDS_MAX: u32 = 5;
+
+/// Sentences that name the nodes and keys that the final reads could not read.
+#[derive(Debug, Default)]
+pub(crate) struct Shortfalls {
+    /// Those that fail the recovery limit.
+    pub failures: Vec<String>,
+    /// Those that a correct system may have, too.
+    pub remarks: Vec<String>,
+}
+
+/// Waits until each of these nodes is ready, and returns a sentence for each that is not. A node whose data a fault has
+/// destroyed need not be. `healing` is the time at which the faults began to be healed.
+pub(crate) async fn await_nodes(cluster: &Cluster, nodes: &[String], healing: Instant) -> Vec<String> {
+    let limit = Duration::from_millis(cluster.test().recovery_ms);
+    // A node may have been started only now. And one slow answer must not count as none.
+    let left = (limit + 2 * cluster.start_time()).saturating_sub(healing.elapsed()).max(3 * cluster.status_timeout());
+    let missing = nodes.iter().filter(|node| !cluster.has_damaged_data(node)).map(|node| async move {
+        let why = match cluster.wait_answering(node, left).await {
+            Ok(_) => await_steady(cluster, node, left).await.err()?,
+            Err(WorldError::NotAnswering { error, .. } | WorldError::NotReady { error, .. }) => error.to_string(),
+            Err(_) => format!("it is {}", cluster.state(node)),
+        };
+        Some(not_back(cluster, node, &why))
+    });
+    join_all(missing).await.into_iter().flatten().collect()
+}
+
+/// Waits until a supervised node has stopped failing. One that gets ready between its exits would otherwise pass for recovered.
+async fn await_steady(cluster: &Cluster, node: &str, limit: Duration) -> Result<(), String> {
+    let deadline = cluster.now() + limit;
+    while let Some(last) = supervised_failures(cluster, node).pop().filter(|it| it.noticed + STEADY > cluster.now()) {
+        if last.noticed > deadline {
+            return Err(keeps_failing(&last));
+        }
+        cluster.sleep_until(last.noticed + STEADY).await;
+    }
+    Ok(())
+}
+
+/// Returns a sentence for each supervised node that has failed repeatedly during the last checks, too slowly for
+/// [`await_steady`] to see it. One late failure is allowed, because a node may notice a broken connection only when it uses it.
+pub(crate) fn late_failures(cluster: &Cluster, nodes: &[String], healing: Instant) -> Vec<String> {
+    let limit = Duration::from_millis(cluster.test().recovery_ms);
+    let sentence = |node: &String| {
+        let mut late = supervised_failures(cluster, node);
+        late.retain(|end| end.noticed > healing + limit + 2 * cluster.start_time());
+        let [_, .., last] = &late[..] else { return None };
+        Some(not_back(cluster, node, &keeps_failing(last)))
+    };
+    nodes.iter().filter(|node| !cluster.has_damaged_data(node)).filter_map(sentence).collect()
+}
+
+fn supervised_failures(cluster: &Cluster, node: &str) -> Vec<NodeEnd> {
+    let is_failure = |end: &NodeEnd| {
+        end.node == node && end.facts.excuse() == Some(Rule::Supervised) && end.status.is_some_and(|it| !it.success())
+    };
+    cluster.node_ends().into_iter().filter(is_failure).collect()
+}
+
+fn keeps_failing(last: &NodeEnd) -> String {
+    let said = last.last_output.lines().rfind(|line| !line.trim().is_empty()).unwrap_or_default();
+    format!("it keeps failing, and its last line was `{}`", plain(said))
+}
+
+fn not_back(cluster: &Cluster, node: &str, why: &str) -> String {
+    let limit = Duration::from_millis(cluster.test().recovery_ms);
+    let option = if cluster.test().conventions().has_recovery_option { " (--recovery)" } else { "" };
+    format!("node {node} did not come back within {} after the faults{option}: {why}", Span(limit))
+}
+
+/// Runs the final reads at the homes of these clients, with the processes from `first` on. Further rounds follow as long
+/// as a checker needs them, at the nodes that have answered everything.
+///
+/// # Errors
+/// If the history cannot be written.
+pub(crate) async fn read_finally(
+    cluster: &Cluster,
+    clients: &Clients,
+    leaders: &Leaders,
+    (reads, mut first): (&[Invocation], ProcessId),
+    stop: &watch::Receiver<bool>,
+) -> io::Result<Shortfalls> {
+    let (limit, workload_end) = (Duration::from_millis(cluster.test().recovery_ms), clients.clock.now());
+    let rounds = clients.workload.checkers().iter().map(|checker| checker.rounds()).max().unwrap_or(Rounds::One);
+    let mut readers = readers(cluster, clients, leaders, limit, rounds);
+    let (mut reads, mut shortfalls) = (reads.to_vec(), Shortfalls::default());
+    let (mut deadline, mut late_rounds, mut pause) = (None, 0, PAUSE_MIN);
+    loop {
+        let round = FinalReads::new(clients, &reads, first, limit);
+        let (unanswered, unread) = (round.ask(&readers, stop).await?, round.unread());
+        if !unread.is_empty() {
+            shortfalls.note_unread(clients, &unread, &unanswered);
+            break;
+        }
+        let mut unanswered = unanswered.into_iter();
+        readers.retain(|reader| {
+            let left = unanswered.next().unwrap_or_default();
+            shortfalls.note_unanswered((cluster, clients), rounds, reader, &reads, &left);
+            left.reads.is_empty()
+        });
+        late_rounds += u32::from(*deadline.get_or_insert_with(|| Instant::now() + limit) < Instant::now());
+        if rounds == Rounds::One || readers.is_empty() || late_rounds > LATE_ROUNDS_MAX {
+            break;
+        }
+        first = round.next_process();
+        reads = further_reads(clients, workload_end).await?;
+        if reads.is_empty() || timeout(pause, told(stop)).await.is_ok() {
+            break;
+        }
+        pause = PAUSE_MAX.min(2 * pause);
+    }
+    Ok(shortfalls)
+}
+
+/// Returns the operations of the next round.
+async fn further_reads(clients: &Clients, workload_end: u64) -> io::Result<Vec<Invocation>> {
+    let (checkers, history) = (clients.workload.checkers(), Arc::clone(&clients.history));
+    let asked = spawn_blocking(move || {
+        let record = Record { operations: history.so_far(), workload_end, ..Record::default() };
+        checkers.iter().flat_map(|checker| checker.further_operations(&record)).collect()
+    });
+    asked.await.map_err(io::Error::other)
+}
+
+impl Shortfalls {
+    /// Notes the reads that no node has answered.
+    fn note_unread(&mut self, clients: &Clients, unread: &[&Invocation], unanswered: &[Unanswered]) {
+        let lost = acknowledged(unread, &clients.history.so_far());
+        let error = unanswered.iter().map(|left| left.error.as_str()).find(|error| !error.is_empty());
+        let (what, error) = (listed(&lost), error.unwrap_or("no node was left to ask"));
+        let sentence = format!("acknowledged data could not be read again: no node answered for {what}: {error}");
+        self.failures.extend((!lost.is_empty()).then_some(sentence));
+    }
+
+    /// Notes the reads that one node has not answered, although others have.
+    fn note_unanswered(
+        &mut self,
+        (cluster, clients): (&Cluster, &Clients),
+        rounds: Rounds,
+        reader: &Reader,
+        reads: &[Invocation],
+        Unanswered { reads: left, error }: &Unanswered,
+    ) {
+        let Some(node) = reader.home.map(|home| &clients.nodes[home].name) else { return };
+        let is_partial = left.len() < reads.len();
+        if left.is_empty() || !is_partial && reader.patience.is_zero() {
+            return;
+        }
+        let keys = listed(&left.iter().flat_map(|position| keys(&reads[*position].value)).collect());
+        let sentence = match rounds {
+            Rounds::UntilNodesAgree => {
+                format!("node {node} is not known to agree: it answered no read of {keys}: {error}")
+            }
+            _ if is_partial => format!("node {node} answered no final read of {keys}: {error}"),
+            _ => format!("node {node} served before, and refused all final reads: {error}"),
+        };
+        let is_due = must_all_answer(cluster, rounds) && !cluster.has_damaged_data(node);
+        if is_due { &mut self.failures } else { &mut self.remarks }.push(sentence);
+    }
+}
+
+fn must_all_answer(cluster: &Cluster, rounds: Rounds) -> bool {
+    cluster.profile().reads_at_every_node || cluster.test().reads_at_any_node() || rounds == Rounds::UntilNodesAgree
+}
+
+fn readers(cluster: &Cluster, clients: &Clients, leaders: &Leaders, limit: Duration, rounds: Rounds) -> Vec<Reader> {
+    let fail_over = cluster.test().fail_over();
+    if cluster.profile().redirects_clients && clients.reads == ReadConsistency::Leader {
+        return vec![Reader { home: None, patience: limit }];
+    }
+    let served = clients.counts.first_successes().clone();
+    // A new leader serves a little before it is seen.
+    let led_first = |node: &String| leaders.0.iter().find(|(_, leader)| leader == node).map(|(since, _)| *since);
+    let late = cluster.status_timeout().as_nanos() as u64;
+    let do_followers_serve = served.iter().any(|(node, time)| led_first(node).is_none_or(|since| time + late < since));
+    let reader = |(home, node): (usize, &String)| {
+        let patience = match do_followers_serve && served.contains_key(node) {
+            _ if must_all_answer(cluster, rounds) => limit,
+            true => limit.min(fail_over),
+            false => Duration::ZERO,
+        };
+        Reader { home: Some(home), patience }
+    };
+    let homes = clients.nodes[..clients.homes].iter().map(|node| &node.name).enumerate();
+    homes.filter(|(_, node)| cluster.state(node) == ProcessState::Running).map(reader).collect()
+}
+
+/// Returns a phrase such as `k1, k2, k3 and 5 other keys`.
+fn listed(keys: &BTreeSet<&str>) -> String {
+    let first: Vec<&str> =
+        keys.iter().map(|key| if key.is_empty() { "the data" } else { key }).take(KEYS_MAX).collect();
+    match keys.len() - first.len() {
+        0 => first.join(", "),
+        1 => format!("{} and another key", first.join(", ")),
+        others => format!("{} and {others} other keys", first.join(", ")),
+    }
+}

@@ -1,0 +1,179 @@
+//! The final reads: after the faults, each node that answers reads is asked for all keys. A read that fails is repeated as a
+//! new operation, so that no key is left out in silence.
+
+use crate::{
+    client::{Client, home},
+    future::join_all,
+    history::{Event, EventType, Invocation, Operation, Outcome, ProcessId},
+    lock,
+    runner::{Clients, workload::clients::told},
+};
+use serde_json::Value;
+use std::{
+    collections::{BTreeSet, VecDeque},
+    io,
+    sync::{Mutex, PoisonError},
+    time::{Duration, Instant},
+};
+use tokio::{sync::watch, time::sleep};
+
+/// The number of failures in a row after which a node may be given up.
+const FAILURES_MIN: u32 = 3;
+/// The pause after a failure grows by this much with each one in a row, up to [`PAUSE_MAX`].
+const PAUSE_STEP: Duration = Duration::from_millis(20);
+const PAUSE_MAX: Duration = Duration::from_millis(300);
+
+/// A node that is asked, or the whole cluster.
+#[derive(Clone, Debug)]
+pub(crate) struct Reader {
+    /// The position of the node among the homes of the clients; `None` for whichever node serves.
+    pub home: Option<usize>,
+    /// How long it may fail although the other nodes have answered everything.
+    pub patience: Duration,
+}
+
+/// The reads that a [`Reader`] has not answered.
+#[derive(Debug, Default)]
+pub(crate) struct Unanswered {
+    /// Their positions in the list of reads.
+    pub reads: VecDeque<usize>,
+    /// The error of the last one that failed.
+    pub error: String,
+}
+
+/// The final reads of a run.
+pub(crate) struct FinalReads<'a> {
+    clients: &'a Clients,
+    reads: &'a [Invocation],
+    /// How long a node may fail while there are reads that no node has answered.
+    patience: Duration,
+    /// The positions of these reads.
+    unread: Mutex<BTreeSet<usize>>,
+    next_process: Mutex<ProcessId>,
+}
+
+/// The state that the clients of one [`Reader`] share.
+struct Asking {
+    left: Unanswered,
+    last_success: Instant,
+    failures: u32,
+}
+
+impl<'a> FinalReads<'a> {
+    pub fn new(clients: &'a Clients, reads: &'a [Invocation], first: ProcessId, patience: Duration) -> FinalReads<'a> {
+        let unread = Mutex::new((0..reads.len()).collect());
+        FinalReads { clients, reads, patience, unread, next_process: Mutex::new(first) }
+    }
+
+    /// Asks all readers at the same time, and returns what each has not answered.
+    ///
+    /// # Errors
+    /// If the history cannot be written.
+    pub async fn ask(&self, readers: &[Reader], stop: &watch::Receiver<bool>) -> io::Result<Vec<Unanswered>> {
+        let clients = (self.clients.concurrency as usize).div_ceil(readers.len().max(1)).min(self.reads.len());
+        let asked = readers.iter().map(|reader| async move {
+            let left = Unanswered { reads: (0..self.reads.len()).collect(), error: String::new() };
+            let asking = Mutex::new(Asking { left, last_success: Instant::now(), failures: 0 });
+            let worked = join_all((0..clients).map(|_| self.work(reader, &asking, stop))).await;
+            worked.into_iter().collect::<io::Result<()>>()?;
+            Ok(asking.into_inner().unwrap_or_else(PoisonError::into_inner).left)
+        });
+        join_all(asked).await.into_iter().collect()
+    }
+
+    /// Returns the reads that no node has answered.
+    pub fn unread(&self) -> Vec<&'a Invocation> {
+        lock(&self.unread).iter().map(|position| &self.reads[*position]).collect()
+    }
+
+    /// Returns the first process number that has not been used.
+    pub fn next_process(&self) -> ProcessId {
+        *lock(&self.next_process)
+    }
+
+    async fn work(&self, reader: &Reader, asking: &Mutex<Asking>, stop: &watch::Receiver<bool>) -> io::Result<()> {
+        let mut process = self.process_at(reader.home);
+        let mut client = self.clients.client(process);
+        while !lock(asking).left.reads.is_empty() && !self.gives_up(reader, &lock(asking)) {
+            tokio::select! {
+                biased;
+                () = told(stop) => break,
+                () = self.clients.prepare(&mut *client) => {}
+            }
+            let Some(position) = lock(asking).left.reads.pop_front() else { break };
+            let (event, is_unavailable) = self.perform(&mut *client, process, &self.reads[position]).await?;
+            if event.kind == EventType::Ok {
+                lock(&self.unread).remove(&position);
+                let mut asking = lock(asking);
+                (asking.last_success, asking.failures) = (Instant::now(), 0);
+                continue;
+            }
+            let failures = {
+                let mut asking = lock(asking);
+                asking.left.reads.push_back(position);
+                asking.left.error = event.error.unwrap_or_default();
+                asking.failures += 1;
+                asking.failures
+            };
+            if event.kind == EventType::Info {
+                process = self.process_at(reader.home);
+                client = self.clients.client(process);
+            } else if is_unavailable && reader.home.is_some() && client.moves_on() {
+                client = self.clients.client(process);
+            }
+            sleep(PAUSE_MAX.min(PAUSE_STEP * failures)).await;
+        }
+        Ok(())
+    }
+
+    /// Performs a read, and the operation that the workload adds to it. Returns the last completion, and whether the node
+    /// was unavailable.
+    async fn perform(
+        &self,
+        client: &mut dyn Client,
+        process: ProcessId,
+        read: &Invocation,
+    ) -> io::Result<(Event, bool)> {
+        let timeout = super::service::patient(self.clients.timeouts[0], self.patience);
+        self.clients.invoke(process, read)?;
+        let answer = self.clients.call(client, process, read, timeout).await?;
+        let Some(next) = self.clients.workload.after_final(&answer.0) else { return Ok(answer) };
+        self.clients.invoke(process, &next)?;
+        self.clients.call(client, process, &next, timeout).await
+    }
+
+    fn gives_up(&self, reader: &Reader, asking: &Asking) -> bool {
+        let patience = if lock(&self.unread).is_empty() { reader.patience } else { self.patience };
+        asking.failures >= FAILURES_MIN
+            && asking.last_success.elapsed() > patience + self.clients.counts.longest_start()
+    }
+
+    /// Returns a new process with this home.
+    fn process_at(&self, wanted: Option<usize>) -> ProcessId {
+        let mut next = lock(&self.next_process);
+        let is_at_home = |process: &ProcessId| {
+            wanted.is_none_or(|wanted| home(*process, self.clients.concurrency, self.clients.homes) == wanted)
+        };
+        let process = (*next..).find(is_at_home).expect("each node is the home of some processes");
+        *next = process + 1;
+        process
+    }
+}
+
+/// Returns the keys of an operation. One without any concerns all data, whose key is the empty text.
+pub(crate) fn keys(value: &Value) -> Vec<&str> {
+    match (value[0].as_str(), value.as_array()) {
+        (Some(key), _) => vec![key],
+        (None, Some(steps)) if steps.iter().all(|step| step[1].is_string()) => {
+            steps.iter().filter_map(|step| step[1].as_str()).collect()
+        }
+        _ => vec![""],
+    }
+}
+
+/// Returns the keys of these reads for which the history has an acknowledged change.
+pub(crate) fn acknowledged<'a>(reads: &[&'a Invocation], operations: &[Operation]) -> BTreeSet<&'a str> {
+    let changes = operations.iter().filter(|operation| operation.outcome == Outcome::Ok && !operation.only_reads());
+    let changed: BTreeSet<&str> = changes.flat_map(|change| keys(&change.input)).collect();
+    reads.iter().flat_map(|read| keys(&read.value)).filter(|key| changed.contains(key)).collect()
+}

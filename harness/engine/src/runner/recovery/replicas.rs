@@ -1,0 +1,152 @@
+//! Reads each node's own copy of the data after the faults, until all are equal. Clients may never see a wrong copy, because
+//! another node answers them.
+
+use super::laggards::{PATIENCE_MIN, PAUSES};
+use crate::{
+    checker::{
+        CheckResult, Verdict,
+        replicas::{self, Agreement, Entries, Replica},
+    },
+    client::DataType,
+    cluster::Cluster,
+    future::{join_all, within},
+    runner::Clients,
+    span::Span,
+    verdict::{Gap, Topic},
+};
+use std::time::Duration;
+
+#[derive(Default)]
+pub(crate) struct Comparison {
+    pub result: Option<CheckResult>,
+    /// The sentence of a missed limit.
+    pub failure: Option<String>,
+    pub gap: Option<Gap>,
+}
+
+/// The last answer or error of each node.
+#[derive(Default)]
+struct Round {
+    replicas: Vec<Replica>,
+    errors: Vec<String>,
+    /// Whether a node can never answer.
+    is_unsupported: bool,
+}
+
+pub(crate) async fn compare(cluster: &Cluster, clients: &Clients, is_healed: bool) -> Comparison {
+    let nodes = cluster.nodes().iter().filter(|node| cluster.system().dump(cluster.spec(node)).is_some());
+    let (damaged, nodes): (Vec<_>, Vec<_>) = nodes.map(String::as_str).partition(|it| cluster.has_damaged_data(it));
+    match damaged.len() + nodes.len() {
+        1 if cluster.nodes().len() > 1 => return skipped(Topic::Replicas, ": only one node has `digest` or `dump`"),
+        0 | 1 => return Comparison::default(),
+        _ => {}
+    }
+    if !is_healed || nodes.len() < 2 {
+        return skipped(Topic::Replicas, ", because a fault was not undone");
+    }
+    let mut comparison = await_agreement(cluster, clients, &nodes).await;
+    if !damaged.is_empty() {
+        comparison
+            .gap
+            .get_or_insert(Gap::skipped(Topic::SomeReplicas, &format!(": a fault had damaged {}", damaged.join(", "))));
+    }
+    comparison
+}
+
+async fn await_agreement(cluster: &Cluster, clients: &Clients, nodes: &[&str]) -> Comparison {
+    let recovery = Duration::from_millis(cluster.test().recovery_ms);
+    // Data that has stopped changing soon after the first round has to become steady in time.
+    let patience = PATIENCE_MIN.max(recovery * 3 / 2);
+    let (deadline, mut pause, mut round) = (cluster.now() + patience, PAUSES[0], Round::default());
+    loop {
+        let is_late = cluster.now() > deadline;
+        round = round.next(cluster, clients, nodes).await;
+        match replicas::compare(&round.replicas, recovery.as_nanos() as u64) {
+            Agreement::Equal if round.errors.is_empty() => return equal(&round.replicas),
+            Agreement::Diverged(pair) => return diverged(pair, &round.replicas, clients),
+            _ if round.is_unsupported => return undecided(cluster, &round.errors[0]),
+            _ if !is_late => cluster.sleep(pause).await,
+            Agreement::Apart(pair) => return apart(pair, cluster, patience),
+            Agreement::Equal => return undecided(cluster, &round.errors[0]),
+            Agreement::Changing => return undecided(cluster, "the data of all nodes kept changing"),
+        }
+        pause = PAUSES[1].min(2 * pause);
+    }
+}
+
+impl Round {
+    async fn next(&self, cluster: &Cluster, clients: &Clients, nodes: &[&str]) -> Round {
+        let mut next = Round::default();
+        let answers = join_all(nodes.iter().map(|node| self.read(cluster, clients, node))).await;
+        for (node, answer) in nodes.iter().zip(answers) {
+            next.is_unsupported |= answer.as_ref().is_err_and(|error| error.kind() == std::io::ErrorKind::Unsupported);
+            match answer {
+                Ok(replica) => next.replicas.push(replica),
+                Err(error) => next.errors.push(format!("{node}: {}", error.to_string().replace('\n', " "))),
+            }
+        }
+        next
+    }
+
+    async fn read(&self, cluster: &Cluster, clients: &Clients, node: &str) -> std::io::Result<Replica> {
+        let start = clients.clock.now();
+        let dump = cluster.system().dump(cluster.spec(node)).ok_or(std::io::ErrorKind::Unsupported)?;
+        let dump = within(cluster.start_limit(), dump).await?;
+        let end = clients.clock.now();
+        let are_sets = matches!(clients.workload.data(), DataType::Set | DataType::GrowingSet | DataType::Broadcast);
+        let entries = Entries::of(&dump.content, are_sets);
+        let unchanged = self.replicas.iter().find(|last| last.node == node && last.entries == entries);
+        let since = unchanged.map_or(end, |last| last.since);
+        Ok(Replica { node: node.to_owned(), revision: dump.revision, entries, start, end, since })
+    }
+}
+
+fn judged(result: CheckResult) -> Comparison {
+    Comparison { result: Some(result), ..Comparison::default() }
+}
+
+fn skipped(topic: Topic, detail: &str) -> Comparison {
+    Comparison { gap: Some(Gap::skipped(topic, detail)), ..Comparison::default() }
+}
+
+fn equal(replicas: &[Replica]) -> Comparison {
+    let (nodes, entries) = (replicas.len() as u64, replicas[0].entries.count() as u64);
+    if entries == 0 {
+        return skipped(Topic::Replicas, ": no node showed any data");
+    }
+    let summary = || format!("{nodes} nodes have the same data");
+    judged(CheckResult::of(Vec::new(), [("nodes", nodes), ("entries", entries)], summary))
+}
+
+fn diverged(pair: [&Replica; 2], all: &[Replica], clients: &Clients) -> Comparison {
+    let operations = clients.history.so_far();
+    let last = operations.iter().map(|it| it.ret.unwrap_or(it.call).max(it.process)).max();
+    judged(CheckResult::of(vec![replicas::violation(pair, all, last.unwrap_or(0) + 1)], [], String::new))
+}
+
+fn apart(pair: [&Replica; 2], cluster: &Cluster, patience: Duration) -> Comparison {
+    if cluster.may_be_removed(&pair[1].node) {
+        return skipped(
+            Topic::SomeReplicas,
+            &format!(": {} differs, but a late request may have removed it", pair[1].node),
+        );
+    }
+    let [one, other] = pair.map(|Replica { node, revision, .. }| match revision {
+        Some(revision) => format!("{node} (revision {revision})"),
+        None => node.clone(),
+    });
+    let (time, difference) = (Span(patience), replicas::difference(pair));
+    let failure = format!(
+        "{one} and {other} still had different data after {time} (a long --recovery raises that): {difference}"
+    );
+    Comparison { failure: Some(failure), ..Comparison::default() }
+}
+
+/// A comparison that a system file asks for must not be left out of a valid run.
+fn undecided(cluster: &Cluster, reason: &str) -> Comparison {
+    if !cluster.profile().has_user_probes {
+        return skipped(Topic::SomeReplicas, &format!(": {reason}"));
+    }
+    let summary = format!("{}: {reason}", Topic::SomeReplicas);
+    judged(CheckResult { verdict: Verdict::Unknown, summary, ..CheckResult::default() })
+}

@@ -1,0 +1,156 @@
+//! Checks whether a healed cluster serves again.
+
+use crate::{
+    client::{Answer, Client, ClientSpec, DataType, Endpoint, ReadConsistency, resp::StandardMapping},
+    future::join_all,
+    history::{Invocation, Outcome},
+    outcome::TIMEOUT,
+    system::System,
+};
+use serde_json::{Value, json};
+use std::{
+    sync::Arc,
+    time::{Duration, Instant},
+};
+use tokio::{sync::mpsc, time::sleep};
+
+/// The key for the test operations. No workload uses it.
+pub(crate) const KEY: &str = "whitewater:probe";
+/// No workload has so many holders of leases.
+const FIRST_HOLDER: u64 = 1_000_000_000;
+/// The time between two attempts.
+const PAUSE: Duration = Duration::from_millis(100);
+/// How long an operation after the workload may take at least. Much more would look like a standstill of the machine.
+const PATIENCE: Duration = Duration::from_millis(500);
+
+/// Why the last attempt to use a cluster has failed.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct NotServed {
+    pub sentence: String,
+    /// `Ok` if the cluster answers, but does not keep a write. `None` if no attempt has ended.
+    pub outcome: Option<Outcome>,
+    pub has_timed_out: bool,
+}
+
+/// Returns the timeout of an operation that has to succeed within `limit` after the workload. A workload's clients may be
+/// too impatient for a correct system, and that must not look like a cluster that does not come back.
+pub(crate) fn patient(timeout: Duration, limit: Duration) -> Duration {
+    timeout.max(PATIENCE.min(limit / 2))
+}
+
+/// Waits until the cluster serves a write and then a read of a register, and returns how long that took. If the system
+/// does not offer these, an operation on the workload's type of `data` has to succeed. A client tries at each of the first
+/// `homes` nodes. Its operations are not part of the history, and the time of its start does not count.
+///
+/// # Errors
+/// If no attempt succeeded within `limit`. The error is that of the last attempt.
+pub async fn wait_for_service(
+    system: &dyn System,
+    data: DataType,
+    nodes: &Arc<[Endpoint]>,
+    homes: usize,
+    timeout: Duration,
+    limit: Duration,
+) -> Result<Duration, String> {
+    await_service(system, data, nodes, homes, timeout, limit).await.map_err(|error| error.sentence)
+}
+
+/// As [`wait_for_service`], with the outcome of the last attempt.
+pub(crate) async fn await_service(
+    system: &dyn System,
+    data: DataType,
+    nodes: &Arc<[Endpoint]>,
+    homes: usize,
+    timeout: Duration,
+    limit: Duration,
+) -> Result<Duration, NotServed> {
+    let timeout = patient(timeout, limit);
+    let has_register = ["write", "read"].iter().all(|function| system.offers(DataType::Register, function));
+    let data = if has_register { DataType::Register } else { data };
+    let (reads, concurrency, start) = (ReadConsistency::Leader, homes as u64, Instant::now());
+    let (success, mut served) = mpsc::unbounded_channel();
+    let attempts = (0..concurrency).map(|process| {
+        let success = success.clone();
+        async move {
+            let spec = ClientSpec { nodes: Arc::clone(nodes), homes, process, concurrency, data, reads };
+            let new_client = || system.client(spec.clone(), Arc::new(StandardMapping { data, reads }));
+            let (mut client, mut starting) = (new_client(), Duration::ZERO);
+            let mut last = NotServed::default();
+            for attempt in 0.. {
+                let begun = Instant::now();
+                let (is_ready, took) = (client.prepare().await, begun.elapsed());
+                starting = if is_ready { starting.max(took) } else { starting };
+                let timeout = timeout.min((limit + starting).saturating_sub(start.elapsed()).max(PAUSE));
+                match serves(&mut *client, &operations(system, data, attempt * concurrency + process), timeout).await {
+                    Ok(()) => drop(success.send(start.elapsed().saturating_sub(starting))),
+                    Err(error) => {
+                        last = error;
+                        if last.outcome == Some(Outcome::Info) || client.moves_on() {
+                            client = new_client();
+                        }
+                    }
+                }
+                // A start that has failed would take as long again.
+                let next = start.elapsed() + if is_ready { Duration::ZERO } else { took };
+                if next >= limit + starting {
+                    break;
+                }
+                sleep(PAUSE).await;
+            }
+            last
+        }
+    });
+    tokio::select! {
+        biased;
+        Some(time) = served.recv() => Ok(time),
+        errors = join_all(attempts) => served.try_recv().map_err(|_| errors.into_iter().next().unwrap_or_default()),
+    }
+}
+
+async fn serves(client: &mut dyn Client, operations: &[Invocation], timeout: Duration) -> Result<(), NotServed> {
+    for operation in operations {
+        let Answer { node, completion, .. } = client.call(operation, timeout).await;
+        let error = match completion.outcome {
+            Outcome::Ok if operation.f != "read" || completion.value != operation.value => continue,
+            Outcome::Ok => "a read does not return what was written".to_owned(),
+            _ => completion.error.unwrap_or_default(),
+        };
+        let has_timed_out = error.starts_with(TIMEOUT);
+        return Err(NotServed {
+            sentence: format!("{node}: {error}"),
+            outcome: Some(completion.outcome),
+            has_timed_out,
+        });
+    }
+    Ok(())
+}
+
+/// Returns operations that show whether the system serves, and that do not affect those of a workload.
+fn operations(system: &dyn System, data: DataType, attempt: u64) -> Vec<Invocation> {
+    let has_instead = |extra, usual| system.offers_extra(extra) && !system.offers(data, usual);
+    let (f, value) = match data {
+        DataType::Register if has_instead("watch", "read") => ("write", json!([KEY, attempt])),
+        DataType::Register if has_instead("grant", "write") => {
+            ("grant", json!([format!("{KEY}{attempt}"), [FIRST_HOLDER + attempt, 1000]]))
+        }
+        DataType::Queue if has_instead("submit", "enqueue") => ("submit", json!([KEY, attempt])),
+        DataType::Register => {
+            return vec![Invocation::new("write", json!([KEY, attempt])), Invocation::new("read", json!([KEY, null]))];
+        }
+        DataType::Counter => ("add-and-get", json!([KEY, 1])),
+        DataType::Set => ("add", json!([KEY, attempt])),
+        DataType::Queue => ("enqueue", json!([KEY, attempt])),
+        DataType::UniqueIds => ("generate", Value::Null),
+        DataType::Lock => ("read", json!([KEY, null])),
+        DataType::Bank(_) => ("read", Value::Null),
+        DataType::ListAppend => ("txn", json!([["append", KEY, attempt]])),
+        DataType::RwRegister => ("txn", json!([["w", KEY, attempt]])),
+        DataType::RegisterGroup => ("write", json!([["w", KEY, attempt]])),
+        DataType::SessionCounter => ("open", Value::Null),
+        DataType::Echo => ("echo", json!(KEY)),
+        DataType::Broadcast | DataType::GrowingSet | DataType::Sum { .. } => ("read", json!([KEY, null])),
+        // The logs of the workload begin at 1.
+        DataType::Log => ("send", json!(["0", attempt])),
+    };
+    vec![Invocation::new(f, value)]
+}

@@ -1,0 +1,154 @@
+//! The interface between a run and the actors that perform its operations: clients, or the commands of `--commands`.
+
+use super::client_actors::ClientKind;
+use crate::{
+    checker::{Record, Remark, Situation},
+    client::{Client, Endpoint},
+    cluster::Cluster,
+    future::BoxFuture,
+    generator::Generator,
+    history::{Fault, Operation, ProcessId},
+    points::Recorder,
+    runner::{Clients, RunError, watch::Watchers},
+    store::RunDir,
+    test::Test,
+    verdict::{End, Gap, Judged, Trouble},
+};
+use std::{collections::BTreeMap, convert::Infallible, future::pending, io, sync::Arc};
+use tokio::sync::watch::Receiver;
+
+/// The commands that have not succeeded, by the position of their invocation in the history.
+pub(crate) type CommandEnds = BTreeMap<u64, End>;
+
+/// Chooses between clients and commands. No other part of the runner does.
+pub(crate) fn kind_of(test: &Test) -> &dyn ActorKind {
+    match &test.commands {
+        Some(commands) => commands,
+        None => &ClientKind,
+    }
+}
+
+/// The needs of a kind of actors, and the meaning of their history.
+pub(crate) trait ActorKind: Sync {
+    fn create<'a>(&'a self, setting: Setting<'a>) -> Result<Box<dyn Actors + 'a>, RunError>;
+
+    /// Returns whether the actors wait for a leader and for `setup_complete`, even if the system's file does not ask for it.
+    fn awaits_setup(&self) -> bool;
+
+    /// Returns whether each operation is a request to the system, so that the history shows outages and fail-overs.
+    fn shows_service(&self) -> bool;
+
+    /// Returns the number of operations that begin each second, if the runner limits it.
+    fn rate(&self, test: &Test) -> Option<f64>;
+
+    /// Returns whether the history has the duration of this function.
+    fn has_latency(&self, _function: &str) -> bool {
+        true
+    }
+
+    /// Takes back the evidence of faults that no actor can have felt.
+    fn discount_faults(&self, _faults: &mut [Fault], _operations: &[Operation], _has_server: bool) {}
+
+    /// Returns the actors that have failed by themselves, if that is a violation.
+    fn failures(&self, _record: &Record, _ends: &CommandEnds) -> Option<Judged> {
+        None
+    }
+
+    fn coverage(&self, record: &Record) -> Vec<Situation>;
+
+    /// Returns what the operations of a valid record have not tested. `remarks` are those of the checkers.
+    fn gaps(&self, record: &Record, ends: &CommandEnds, remarks: Vec<Remark>) -> Vec<Gap>;
+}
+
+/// The actors of one run. The runner calls `prepare`, `begin`, `work` and `finish` in this order.
+pub(crate) trait Actors: Send + Sync {
+    /// Serves the actors' requests to the runner, for as long as it is polled.
+    fn serve(&self) -> BoxFuture<'_, Infallible> {
+        Box::pin(pending())
+    }
+
+    /// Does all that precedes the history. Returns why the workload cannot begin, if it cannot.
+    fn prepare<'a>(&'a self, new_client: &'a NewClient<'a>) -> BoxFuture<'a, Result<Option<String>, RunError>>;
+
+    /// Enters the operations of `prepare` into the new history.
+    fn begin(&self, _clients: &Clients) -> io::Result<()> {
+        Ok(())
+    }
+
+    /// Performs operations under faults. Returns the generator, and the first process number that was not used.
+    fn work<'a>(&'a self, work: Work<'a>) -> BoxFuture<'a, io::Result<(Box<dyn Generator>, ProcessId)>>;
+
+    /// Performs the operations after the faults.
+    fn finish<'a>(&'a self, ending: Ending<'a>) -> BoxFuture<'a, Result<Unfinished, RunError>>;
+
+    /// Returns the gaps that the history does not show.
+    fn gaps(&self) -> Vec<Gap> {
+        Vec::new()
+    }
+
+    /// Returns the limits of Whitewater that may have made an actor fail.
+    fn troubles(&self) -> Vec<Trouble> {
+        Vec::new()
+    }
+
+    fn ends(&self) -> CommandEnds {
+        BTreeMap::new()
+    }
+}
+
+/// Creates the client of a process.
+pub(crate) type NewClient<'a> = dyn Fn(ProcessId) -> Box<dyn Client> + Sync + 'a;
+
+/// The parts of a run that its actors use in all phases.
+#[derive(Clone, Copy)]
+pub(crate) struct Setting<'a> {
+    pub cluster: &'a Cluster,
+    pub run: &'a RunDir,
+    pub watchers: &'a Watchers<'a>,
+    pub interrupt: &'a Receiver<bool>,
+    pub points: &'a Recorder,
+}
+
+/// The input of [`Actors::work`].
+pub(crate) struct Work<'a> {
+    pub clients: &'a Arc<Clients>,
+    pub generator: Box<dyn Generator>,
+    /// The time from which on no operation begins, in ns.
+    pub end: u64,
+    /// Becomes true if no operation may begin, although `end` has not come.
+    pub stop: &'a Receiver<bool>,
+    /// Begins to heal the faults. The runner calls it after the work, unless the actors have done so.
+    pub heal: &'a (dyn Fn() + Sync),
+    pub healed: &'a Receiver<bool>,
+    /// Becomes true if open operations get no more time.
+    pub abort: &'a Receiver<bool>,
+}
+
+/// The input of [`Actors::finish`].
+pub(crate) struct Ending<'a> {
+    pub clients: &'a Clients,
+    pub generator: Box<dyn Generator>,
+    pub next_process: ProcessId,
+    pub core: &'a Core,
+    /// Whether the core has served again, and each of its nodes is ready.
+    pub has_recovered: bool,
+    /// Whether the core answers, even if it drops writes.
+    pub answers: bool,
+}
+
+/// The nodes that must serve after the faults have been healed.
+pub(crate) struct Core {
+    pub names: Vec<String>,
+    /// The nodes that clients use, starting with those in `names`.
+    pub nodes: Arc<[Endpoint]>,
+    /// The number of these that are in `names`.
+    pub homes: usize,
+}
+
+/// The shortfalls of the operations after the faults.
+#[derive(Default)]
+pub(crate) struct Unfinished {
+    /// Sentences about those that fail the recovery limit.
+    pub failures: Vec<String>,
+    pub gaps: Vec<Gap>,
+}

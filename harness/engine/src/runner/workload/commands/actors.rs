@@ -1,0 +1,120 @@
+//! Commands as the actors of a run.
+
+use super::{CommandRunner, evidence, exits};
+use crate::{
+    checker::{self, Record, Remark, Situation},
+    future::BoxFuture,
+    generator::Generator,
+    history::{Fault, Operation, ProcessId},
+    lock,
+    runner::{
+        Clients, RunError,
+        workload::actors::{ActorKind, Actors, CommandEnds, Ending, NewClient, Setting, Unfinished, Work},
+    },
+    test::{CommandKind, Commands, Test},
+    verdict::{Gap, Harm, Judged, Topic, Trouble},
+};
+use std::{convert::Infallible, io};
+
+impl ActorKind for Commands {
+    fn create<'a>(&'a self, setting: Setting<'a>) -> Result<Box<dyn Actors + 'a>, RunError> {
+        match CommandRunner::new(self, setting) {
+            Ok(runner) => Ok(Box::new(runner)),
+            Err(error) => Err(RunError::Io { path: setting.run.commands(), error }),
+        }
+    }
+
+    fn awaits_setup(&self) -> bool {
+        true
+    }
+
+    fn shows_service(&self) -> bool {
+        // Only a command knows whether the system has served it.
+        false
+    }
+
+    fn rate(&self, _test: &Test) -> Option<f64> {
+        None
+    }
+
+    fn has_latency(&self, function: &str) -> bool {
+        // Such a command runs before the history begins.
+        !CommandKind::is(function, &[CommandKind::First])
+    }
+
+    fn discount_faults(&self, faults: &mut [Fault], operations: &[Operation], has_server: bool) {
+        evidence::discount_idle_faults(faults, operations, has_server);
+    }
+
+    fn failures(&self, record: &Record, ends: &CommandEnds) -> Option<Judged> {
+        Some(exits::failures(record, ends))
+    }
+
+    fn coverage(&self, record: &Record) -> Vec<Situation> {
+        checker::protocol_coverage(record).into_iter().chain(evidence::situations(self, &record.operations)).collect()
+    }
+
+    fn gaps(&self, record: &Record, ends: &CommandEnds, _remarks: Vec<Remark>) -> Vec<Gap> {
+        // The checkers give no remarks after a violation. But a search may accept the failure of one command, and then it
+        // still matters what the others have tested.
+        exits::gaps(self, record, ends)
+    }
+}
+
+impl Actors for CommandRunner<'_> {
+    fn serve(&self) -> BoxFuture<'_, Infallible> {
+        Box::pin(self.grant_quiet())
+    }
+
+    fn prepare<'a>(&'a self, _new_client: &'a NewClient<'a>) -> BoxFuture<'a, Result<Option<String>, RunError>> {
+        Box::pin(async { self.run_first().await.map_err(|error| self.run_error(error)) })
+    }
+
+    fn begin(&self, clients: &Clients) -> io::Result<()> {
+        self.record_first(clients)
+    }
+
+    fn work<'a>(&'a self, mut work: Work<'a>) -> BoxFuture<'a, io::Result<(Box<dyn Generator>, ProcessId)>> {
+        Box::pin(async move {
+            let next_process = self.run_drivers(&mut work).await?;
+            Ok((work.generator, next_process))
+        })
+    }
+
+    fn finish<'a>(&'a self, ending: Ending<'a>) -> BoxFuture<'a, Result<Unfinished, RunError>> {
+        let Ending { clients, next_process, core, has_recovered, .. } = ending;
+        Box::pin(async move {
+            if !has_recovered || *self.interrupt.borrow() {
+                return Ok(Unfinished::default());
+            }
+            let (mut process, last) = (next_process, self.last_commands());
+            self.run_each(&last, clients, &mut process, &core.names).await.map_err(|error| self.run_error(error))?;
+            let failures = exits::hangs(&lock(&self.state).ends);
+            let gaps = Vec::from_iter(self.await_children().await);
+            if let Some(walk) = self.cluster.test().walk.as_ref().filter(|_| failures.is_empty()) {
+                self.walk(walk, clients, &mut process).await.map_err(|error| self.run_error(error))?;
+            }
+            Ok(Unfinished { failures, gaps })
+        })
+    }
+
+    fn troubles(&self) -> Vec<Trouble> {
+        lock(&self.state).refusals.iter().map(|sentence| Trouble::of_harness(Harm::Nothing, sentence)).collect()
+    }
+
+    fn gaps(&self) -> Vec<Gap> {
+        let remark = |topic: &Topic| Gap::skipped(topic.clone(), "");
+        let state = lock(&self.state);
+        state.missing_tools.iter().map(remark).chain(state.suites.gaps()).collect()
+    }
+
+    fn ends(&self) -> CommandEnds {
+        lock(&self.state).ends.clone()
+    }
+}
+
+impl CommandRunner<'_> {
+    fn run_error(&self, error: io::Error) -> RunError {
+        RunError::Io { path: self.folder.clone(), error }
+    }
+}

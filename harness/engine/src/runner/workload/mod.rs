@@ -1,0 +1,267 @@
+//! The phase of a run in which clients work under faults.
+
+pub(super) mod actors;
+pub(super) mod client_actors;
+pub(super) mod clients;
+pub(super) mod commands;
+pub(super) mod early;
+pub(super) mod long_values;
+pub(super) mod roles;
+pub(super) mod sightings;
+pub(super) mod traces;
+
+use super::{
+    RunError,
+    check::facts::Progress,
+    error::save,
+    test_run::{INTERRUPTED_RECOVERY_MAX, TestRun},
+};
+use crate::{
+    generator::{Generator, Idle, Stagger, TimeLimit},
+    history::ProcessId,
+    nemesis::{self, Cue, PacedRun, PlannedFault},
+    runner::{
+        Clients, Counts, Phase,
+        check::{assertions, raft_messages},
+        watch::{FaultLog, watch},
+    },
+    test::{Pacing, Test},
+    verdict::PROCESSES,
+};
+use actors::Work;
+use clients::told;
+use early::Early;
+use std::{
+    convert::Infallible,
+    future::pending,
+    sync::Arc,
+    time::{Duration, Instant},
+};
+use tokio::{
+    sync::{mpsc, watch as flag},
+    task::spawn_blocking,
+    time::sleep,
+};
+
+/// The time limit of a workload that ends when its faults do, in ns.
+const UNLIMITED_NS: u64 = 365 * 24 * 3600 * 1_000_000_000;
+/// The minimum time between two searches for a violation, and the factor by which that time must exceed the duration of
+/// a search.
+const EARLY_INTERVAL: Duration = Duration::from_millis(500);
+const EARLY_PAUSE: u32 = 10;
+
+/// The state that the phases after the workload continue with.
+pub(crate) struct Worked {
+    pub generator: Box<dyn Generator>,
+    pub next_process: ProcessId,
+    /// The nodes that were healed; `None` if all were.
+    pub core: Option<Vec<String>>,
+    /// The time at which the faults began to be healed.
+    pub healing: Instant,
+}
+
+/// The parts of a run that its paced faults need.
+struct Pace<'a> {
+    life: &'a TestRun<'a>,
+    log: &'a FaultLog<'a>,
+    counts: &'a Counts,
+    is_finished: flag::Sender<bool>,
+}
+
+impl PacedRun for Pace<'_> {
+    fn served(&self) -> u64 {
+        self.counts.read().0
+    }
+
+    fn timed(&self, fault: &PlannedFault) {
+        self.log.plan(fault);
+        // If the harness is killed, the test must still be long enough to replay its schedule.
+        let start_ms = fault.start_ns / 1_000_000;
+        if start_ms >= self.life.test.time_limit_ms {
+            let time_limit_ms = (self.log.last_start() / 1_000_000) + self.life.test.fail_over().as_millis() as u64;
+            self.life.revise(&Test { time_limit_ms, ..self.life.test.clone() });
+        }
+    }
+
+    fn finish(&self) {
+        self.is_finished.send_replace(true);
+    }
+}
+
+impl TestRun<'_> {
+    /// Runs clients under faults until the time limit, and then heals the faults.
+    pub(crate) async fn work(
+        &self,
+        clients: &Arc<Clients>,
+        plan: &[PlannedFault],
+        log: &FaultLog<'_>,
+        progress: &mut Progress,
+    ) -> Result<Worked, RunError> {
+        self.watchers.phase(Phase::Workload);
+        let (clock, planned) = (clients.clock, self.test.time_limit_ms * 1_000_000);
+        let limit = if self.test.pacing == Some(Pacing::Open) || self.test.is_cued() { UNLIMITED_NS } else { planned };
+        let mut generator = self.workload.generator(self.test);
+        if self.test.is_idle() {
+            generator = Box::new(Idle(generator));
+        } else if let Some(rate) = self.kind.rate(self.test) {
+            generator = Box::new(Stagger::new(generator, rate, self.test.seed));
+        }
+        let generator = Box::new(TimeLimit::new(generator, limit));
+
+        let (stop, stopped) = flag::channel(false);
+        let (end_early, ended_early) = flag::channel(false);
+        let ((are_healed, healed), (abort, aborted)) = (flag::channel(false), flag::channel(false));
+        let heal = || {
+            self.watchers.phase(Phase::Heal);
+            self.points.stop();
+            stop.send_replace(true);
+        };
+        let (are_launched, launched) = flag::channel(!self.test.faults_at_start);
+        let work = async {
+            told(&launched).await;
+            let work = Work {
+                clients,
+                generator,
+                end: limit,
+                stop: &ended_early,
+                heal: &heal,
+                healed: &healed,
+                abort: &aborted,
+            };
+            let worked = self.actors.work(work).await;
+            // Stop the clients before the faults, so that all their operations take place under faults.
+            if !*stop.borrow() {
+                heal();
+            }
+            (worked, Instant::now())
+        };
+        let over = stopped.clone();
+        let end = async {
+            tokio::select! {
+                () = tokio::time::sleep_until(clock.instant(limit).into()) => limit,
+                () = told(&ended_early) => clock.now().min(limit),
+                () = told(&over) => clock.now().min(limit),
+            }
+        };
+        let (is_finished, finished) = flag::channel(false);
+        let pace = Pace { life: self, log, counts: &clients.counts, is_finished };
+        let after_faults = async {
+            let Some(ms) = self.test.end_after_faults_ms else { return pending().await };
+            told(&healed).await;
+            sleep(Duration::from_millis(ms)).await;
+        };
+        let early = async {
+            let time_over = tokio::time::sleep_until(clock.instant(planned).into());
+            tokio::select! {
+                _ = async { tokio::join!(time_over, told(&finished)) }, if limit > planned => {}
+                () = after_faults => {}
+                () = told(&self.interrupt) => {}
+                _ = self.cluster.await_mistake() => {}
+                found = self.find_violation(clients) => {
+                    let now = clock.now() as f64 / 1e9;
+                    self.watchers.warn(format!("the workload was stopped after {now:.1} s because of a violation: {found}"));
+                    abort.send_replace(true);
+                }
+            }
+            end_early.send_replace(true);
+            told(&self.interrupt).await;
+            abort.send_replace(true);
+            pending::<Infallible>().await
+        };
+        let (cluster, epoch) = (self.cluster, clock.instant(0));
+        let (cue, cues) = mpsc::unbounded_channel();
+        let injected = async {
+            match self.test.pacing {
+                Some(_) => nemesis::run_paced(plan, cluster, epoch, stopped, log, &pace).await,
+                None if self.test.is_cued() => nemesis::run_cued(cues, cluster, epoch, stopped, log).await,
+                None => nemesis::run(plan.to_vec(), cluster, epoch, stopped, log).await,
+            }
+        };
+        let cued = async {
+            if !self.test.is_cued() {
+                return Ok(());
+            }
+            let each = move |fault| {
+                log.plan(&fault);
+                let _is_over = cue.send(fault);
+            };
+            let followed = tokio::select! {
+                followed = Cue::follow(cluster, clock.epoch(), each) => followed,
+                () = told(&over) => Ok(()),
+            };
+            pace.finish();
+            followed
+        };
+        let hurt = async {
+            tokio::select! {
+                faults = injected => {
+                    are_healed.send_replace(true);
+                    faults
+                }
+                // A node may take long to start again.
+                () = self.interrupted_for(INTERRUPTED_RECOVERY_MAX) => log.known(),
+            }
+        };
+        let launch = async {
+            if self.test.faults_at_start {
+                self.launch().await?;
+                are_launched.send_replace(true);
+            }
+            pending::<Result<Infallible, RunError>>().await
+        };
+        let mut seen = Vec::new();
+        let ((worked, healing), faults, end, cued) = tokio::select! {
+            all = async { tokio::join!(work, hurt, end, cued) } => all,
+            never = watch(self.cluster, &clients.counts, clock, log) => match never {},
+            never = sightings::note(cluster, clock, log, &mut seen) => match never {},
+            never = progress.load.measure(clock), if !self.test.deterministic => match never {},
+            never = early => match never {},
+            Err(error) = launch => return Err(error),
+            gone = self.folders.gone() => return Err(gone),
+        };
+        cued.map_err(|error| RunError::Io { path: Cue::FILE.into(), error })?;
+        if self.test.notes_events {
+            save(self.run.events(), &seen)?;
+        }
+        (progress.faults, progress.workload_end) = (faults, Some(end));
+        let (generator, next_process) = worked.map_err(|error| self.history_error(error))?;
+        Ok(Worked { generator, next_process, core: log.core(), healing })
+    }
+
+    /// Waits until the events so far show a violation, and describes it. Without `--fail-fast`, waits forever.
+    async fn find_violation(&self, clients: &Clients) -> String {
+        if !self.test.fail_fast {
+            pending::<Infallible>().await;
+        }
+        let new_search = || Early::new(self.test, self.run, &*self.workload, self.cluster.profile());
+        let (mut pause, mut early) = (EARLY_INTERVAL, new_search());
+        loop {
+            sleep(pause).await;
+            let begun = Instant::now();
+            let now = clients.clock.epoch() + clients.clock.now();
+            let operations = clients.history.so_far();
+            let looked = spawn_blocking(move || {
+                let found = early.look(now, operations);
+                (early, found)
+            });
+            early = match looked.await {
+                Ok((_, Some(found))) => return found,
+                Ok((early, None)) => early,
+                // The search panicked, so its state cannot be used any more.
+                Err(_) => new_search(),
+            };
+            if let Some(found) = raft_messages::failure(self.cluster, clients.clock)
+                .or_else(|| assertions::failure(self.cluster, clients.clock))
+            {
+                return found;
+            }
+            // A violation that the history or the traces show explains more than the end of a node, so they come first.
+            if let Some(exit) = self.cluster.unexpected_exits().iter().find(|exit| !exit.is_from_outside()) {
+                return format!("{PROCESSES}: {}", exit.summary());
+            }
+            // Each search takes longer as the run grows. The pause grows with it, so that the searches take only a
+            // small share of the time.
+            pause = EARLY_INTERVAL.max(begun.elapsed() * EARLY_PAUSE);
+        }
+    }
+}

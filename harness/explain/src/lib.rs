@@ -1,0 +1,10 @@
+//! Finds the facts behind a violation in the replays of a deterministic run.
+//!
+//! This crate may change with every version. Other projects use the crate `harness`.
+
+pub mod cause;
+pub mod source_lines;
+pub mod timeline;
+
+use whitewater_engine::{binaries, net, simulation};
+use whitewater_model::{checker, disk, store, verdict, view};

@@ -1,0 +1,62 @@
+//! Something that a run has not shown.
+
+use super::Topic;
+use serde::{Deserialize, Serialize};
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Gap {
+    #[serde(flatten)]
+    pub kind: GapKind,
+    pub weight: Weight,
+    pub sentence: String,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(tag = "kind", rename_all = "kebab-case")]
+pub enum GapKind {
+    /// A checker has run, and could not decide.
+    Undecided { checker: String },
+    /// The operations are too few or of too few kinds, or never reached a situation.
+    Operations,
+    /// The faults had too little effect. A search adds up those of all its trials.
+    Faults,
+    /// Something was not checked, or was excused.
+    Skipped {
+        #[serde(deserialize_with = "Topic::read_any_version")]
+        topic: Topic,
+    },
+}
+
+/// The effect of a gap on a run without a violation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Weight {
+    Warning,
+    /// The verdict line names it.
+    Remark,
+    /// The exit code is 4.
+    ProvesNothing,
+    /// The exit code is 2.
+    Unknown,
+}
+
+impl Gap {
+    pub fn new(kind: GapKind, weight: Weight, sentence: impl Into<String>) -> Gap {
+        Gap { kind, weight, sentence: sentence.into() }
+    }
+
+    /// Creates a remark, or the reason why the run proves nothing.
+    pub fn remark(kind: GapKind, sentence: impl Into<String>, is_decisive: bool) -> Gap {
+        Gap::new(kind, if is_decisive { Weight::ProvesNothing } else { Weight::Remark }, sentence)
+    }
+
+    /// Creates a remark that consists of its topic and a detail, such as `, because a fault was not undone`.
+    pub fn skipped(topic: Topic, detail: &str) -> Gap {
+        let sentence = format!("{topic}{detail}");
+        Gap::new(GapKind::Skipped { topic }, Weight::Remark, sentence)
+    }
+
+    pub(super) fn undecided(checker: &str, sentence: String) -> Gap {
+        Gap::new(GapKind::Undecided { checker: checker.to_owned() }, Weight::Unknown, sentence)
+    }
+}

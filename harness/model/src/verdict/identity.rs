@@ -1,0 +1,257 @@
+//! Tells violations apart: those of one bug have one identity in all runs, and those of two bugs have two.
+
+pub(super) mod notation;
+
+use super::{LOGS, OWN_CHECK};
+use crate::{
+    checker::{
+        Violation, assertions, judge::is_gate, objects::WrongAnswer, property::Property, raft_messages, raft_safety,
+    },
+    crash::{self, Report},
+    mask::masked,
+    pattern::matches,
+    symptom::RECOVERY,
+};
+use notation::{CommandFailure, SIGNAL, STATEMENT, is_short_form};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+
+/// Parts of the messages that runtimes make for a mistake in any function.
+const OF_RUNTIMES: [&str; 21] = [
+    "runtime error",
+    "fatal error",
+    "nil map",
+    "closed channel",
+    "interface conversion",
+    "`None` value",
+    "out of bounds",
+    "out of range",
+    "attempt to ",
+    "assertion `left",
+    "unreachable code",
+    "explicit panic",
+    "Expected values to",
+    "falsy value",
+    "TypeError",
+    "KeyError",
+    "NoneType",
+    "ZeroDivisionError",
+    "NullPointerException",
+    "Sanitizer",
+    "Segmentation fault",
+];
+/// Python says this if a child process has failed. That process has given the cause before.
+const FAILED_CHILD: &str = "returned non-zero exit status";
+/// Words with which any failure may be announced.
+const USUAL_WORDS: &str = "the a test check command assertion error fail failed failure exit exited with code status";
+
+/// The data that all violations of one bug share. Files store it, so it has no sentence of Whitewater: its texts come from
+/// the system, with `#` for what changes from run to run.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(tag = "symptom", rename_all = "kebab-case")]
+pub enum Identity {
+    /// A process has ended by itself, or has reported a panic.
+    Crash {
+        /// The message of the report, or else a last line that may say why the process ended.
+        #[serde(default, skip_serializing_if = "String::is_empty")]
+        message: String,
+        /// The first functions of the system's own code, the innermost first.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        frames: Vec<String>,
+        /// The signal or the exit code, such as `SIGSEGV` or `3`, if there is no report.
+        #[serde(default, skip_serializing_if = "String::is_empty")]
+        status: String,
+    },
+    ForbiddenLine {
+        line: String,
+    },
+    OwnCheck {
+        #[serde(default, skip_serializing_if = "String::is_empty")]
+        message: String,
+    },
+    /// A file of `--commands` has failed.
+    Command {
+        command: String,
+        /// Its report of a crash, or its last line, or its exit code.
+        message: String,
+    },
+    WrongAnswer {
+        class: WrongAnswer,
+    },
+    /// One broken rule of Raft soon breaks the others, so they are one symptom.
+    BrokenRaft,
+    Elections,
+    Outage,
+    /// A property whose violations have no class, such as that of a user's checker.
+    Property {
+        checker: String,
+        property: String,
+    },
+}
+
+impl Identity {
+    /// Returns the identity of a violation that quotes no program.
+    pub fn of_property(checker: &str, violation: &Violation) -> Identity {
+        let property = || Identity::Property { checker: checker.to_owned(), property: violation.property.clone() };
+        match checker {
+            LOGS | OWN_CHECK | assertions::NAME | raft_messages::NAME => property(),
+            raft_safety::NAME => Identity::BrokenRaft,
+            "elections" => Identity::Elections,
+            _ if checker == RECOVERY || violation.is_of(Property::Availability) => Identity::Outage,
+            _ if is_gate(checker) => property(),
+            _ => violation.class(checker).map_or_else(property, |class| Identity::WrongAnswer { class }),
+        }
+    }
+
+    /// Returns the identity of the first of these lines of a log, or of the report that begins there.
+    pub fn of_lines(lines: &[String]) -> Identity {
+        Report::at(lines, 0).map_or_else(|| Identity::ForbiddenLine { line: masked(&lines[0]) }, Identity::of_report)
+    }
+
+    pub fn of_own_check(messages: &[String]) -> Identity {
+        let messages = BTreeSet::from_iter(messages.iter().map(|line| masked(line)));
+        Identity::OwnCheck { message: Vec::from_iter(messages).join("; ") }
+    }
+
+    pub fn of_command(name: &str, status: &str, output: &[String]) -> Identity {
+        let failure = match Identity::of_end(status, output) {
+            Identity::Crash { message, .. } if message.contains(FAILED_CHILD) => {
+                CommandFailure::Message(before_report(output).unwrap_or(message))
+            }
+            Identity::Crash { message, frames, .. } if !frames.is_empty() && needs_place(&message) => {
+                let assertion = bare_assertion(&message, output);
+                CommandFailure::InFunction { message, frame: frames[0].clone(), assertion }
+            }
+            Identity::Crash { message, .. } if !message.is_empty() => with_line_before(message, output),
+            _ => match crash::spoken(output).next_back() {
+                // The last line before a signal seldom tells of the failure.
+                Some(line) if status.starts_with(SIGNAL) => {
+                    CommandFailure::Signal { message: masked(line), signal: status }
+                }
+                Some(line) => with_line_before(masked(line), output),
+                None => CommandFailure::Message(status.to_owned()),
+            },
+        };
+        failure.identity(name)
+    }
+
+    fn of_report(report: Report) -> Identity {
+        // C prints the source of an assertion, whose numbers are the same in all runs.
+        let is_source = report.message.starts_with("Assertion `");
+        let message = if is_source { report.message.replace('*', "") } else { masked(&report.message) };
+        Identity::Crash { message, frames: report.frames, status: String::new() }
+    }
+
+    /// `status` is the name of the signal, or the exit code.
+    pub fn of_end(status: &str, output: &[String]) -> Identity {
+        if let Some(report) = Report::fatal(output).filter(|report| report.may_end_with(status)) {
+            return Identity::of_report(report);
+        }
+        let message = crash::last_error(output, status).map(masked).unwrap_or_default();
+        Identity::Crash { message, frames: Vec::new(), status: status.to_owned() }
+    }
+
+    /// Returns whether `other` may come from the same bug as this identity, in whose texts `*` stands for any text. A
+    /// crash also covers one with more frames. A lost or a stale answer covers one that may be either. Two commands
+    /// with the same telling message have met the same bug.
+    pub fn covers(&self, other: &Identity) -> bool {
+        use Identity::{Crash, ForbiddenLine, OwnCheck, Property};
+        match (self, other) {
+            (Crash { message, frames, status }, Crash { message: said, frames: found, status: ended }) => {
+                let has_frames =
+                    (0..).zip(frames).all(|(at, it)| matches(it, found.get(at).map_or("", String::as_str)));
+                says(message, said) && has_frames && (status.is_empty() || matches(status, ended))
+            }
+            (ForbiddenLine { line: pattern }, ForbiddenLine { line: text })
+            | (OwnCheck { message: pattern }, OwnCheck { message: text }) => says(pattern, text),
+            (Identity::Command { command, message }, Identity::Command { command: failed, message: said }) => {
+                if matches(command, failed) {
+                    says(message, said) || is_short_form(message, said)
+                } else {
+                    says(message, said) && is_telling(message)
+                }
+            }
+            (Property { checker, property }, Property { checker: finder, property: violated }) => {
+                matches(checker, finder) && matches(property, violated)
+            }
+            (
+                Identity::WrongAnswer { class: WrongAnswer::Lost | WrongAnswer::Stale },
+                Identity::WrongAnswer { class: WrongAnswer::Missed },
+            ) => true,
+            _ => self == other,
+        }
+    }
+
+    /// Returns whether `other` is this bug, and says no less about it.
+    pub fn is_shown_by(&self, other: &Identity) -> bool {
+        self.covers(other) && other.covers(self)
+    }
+
+    /// Returns whether it only counts the lines or the messages beyond a limit. Any bug may be among them.
+    pub fn is_overflow(&self) -> bool {
+        matches!(self, Identity::Property { checker, .. } if checker == LOGS || checker == OWN_CHECK)
+    }
+
+    /// Returns whether it is the failure of a command that any other command may show, too.
+    pub fn is_of_any_command(&self) -> bool {
+        matches!(self, Identity::Command { message, .. } if is_telling(message))
+    }
+
+    /// Returns whether the system has named the cause itself, so that the faults before it do not matter.
+    pub fn has_message(&self) -> bool {
+        match self {
+            Identity::Crash { message, .. } | Identity::OwnCheck { message } => !message.is_empty(),
+            other => matches!(other, Identity::ForbiddenLine { .. }),
+        }
+    }
+}
+
+/// Returns whether a message says more than `failed` or an exit code does.
+fn is_telling(message: &str) -> bool {
+    own_words(message) > 1
+}
+
+/// Returns the number of words that are not usual for any failure.
+fn own_words(message: &str) -> usize {
+    let words = message.split(' ').filter(|word| word.contains(char::is_alphabetic));
+    let is_usual = |word: &str| {
+        let word = word.trim_matches(|letter: char| !letter.is_alphabetic());
+        USUAL_WORDS.split(' ').any(|usual| usual.eq_ignore_ascii_case(word))
+    };
+    words.filter(|word| !is_usual(word)).count()
+}
+
+/// Returns whether a message is the same for many bugs, as a bare `AssertionError` is.
+fn needs_place(message: &str) -> bool {
+    !is_telling(message) || OF_RUNTIMES.iter().any(|part| message.contains(part))
+}
+
+/// A script may end all its failures with one line, such as `check FAILED`. The line before that then tells them apart.
+fn with_line_before(message: String, output: &[String]) -> CommandFailure<'static> {
+    let mut lines = crash::spoken(output).rev().map(|line| masked(line));
+    let says_nothing = own_words(&message) == 0 && lines.next().is_some_and(|last| last == message);
+    match lines.next() {
+        Some(line) if says_nothing && is_telling(&line) => CommandFailure::AfterLine { message, line },
+        _ => CommandFailure::Message(message),
+    }
+}
+
+/// Returns the source of the statement with which Python has failed, if that is an assertion without a message.
+fn bare_assertion<'a>(message: &str, output: &'a [String]) -> Option<&'a str> {
+    let statement = output.iter().map(|line| line.trim()).rfind(|line| line.starts_with(STATEMENT));
+    statement.filter(|_| message == "AssertionError")
+}
+
+/// Returns the last line before the first report of a crash.
+fn before_report(output: &[String]) -> Option<String> {
+    let report = (0..output.len()).find(|at| Report::at(output, *at).is_some())?;
+    crash::spoken(&output[..report]).next_back().map(|line| masked(line))
+}
+
+/// Returns whether a stored text stands for this one. An earlier version may have masked fewer of its words.
+fn says(stored: &str, text: &str) -> bool {
+    matches(stored, text) || !stored.contains('*') && masked(&stored.replace('#', "0")) == text
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,70 @@
+//! The things that a run may leave unchecked, or excuse. A search counts its trials by them.
+
+use super::{Rule, Stall};
+use crate::checker::raft_messages::NAME as RAFT_MESSAGES;
+use serde::{Deserialize, Serialize};
+use std::fmt;
+
+/// Files store the names of the variants and of their fields, so only the sentences may change.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(tag = "name", rename_all = "kebab-case")]
+pub enum Topic {
+    CatchUp,
+    Replicas,
+    SomeReplicas,
+    NamesStoredEarly,
+    SilentAssertions,
+    LeftoverProcess,
+    OutputAtFinalStop,
+    ForbiddenLineAtFinalStop,
+    LastRaftMessages,
+    RaftRules { kind: String },
+    ExcusedNode { rule: Rule },
+    ExcusedCommand { rule: Rule },
+    ExcusedTests { command: String },
+    UnfinishedJunit { command: String },
+    FinallyNotRun { command: String },
+    MissingTool { command: String, tool: String },
+    StalledCommand { command: String, has_succeeded: bool, stall: Stall },
+    // Only stored files have such a topic. It is shown and counted, and decides nothing.
+    Retired { sentence: String },
+}
+
+impl fmt::Display for Topic {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let sentence: &str = match self {
+            Topic::CatchUp => "catching up was not checked",
+            Topic::Replicas => "the replicas were not compared",
+            Topic::SomeReplicas => "not all replicas were compared",
+            Topic::NamesStoredEarly => {
+                "a disk stored changes of names without a sync, to free deleted files, so power failures could not lose them"
+            }
+            Topic::SilentAssertions => "a program kept a file for assertions open and wrote nothing",
+            Topic::LeftoverProcess => "a command left a process running, whose later assertions were not read",
+            Topic::OutputAtFinalStop => "the output of the nodes at their final stop was not checked",
+            Topic::ForbiddenLineAtFinalStop => {
+                "a forbidden line was not counted, because it came when the nodes were stopped after the test"
+            }
+            Topic::LastRaftMessages => &format!("{RAFT_MESSAGES} did not check the last traffic"),
+            Topic::RaftRules { kind } => &format!("{RAFT_MESSAGES} did not check {}", kind.replace('-', " ")),
+            Topic::ExcusedNode { rule } => &format!("the rule `{rule}` excused a node that ended {}", rule.condition()),
+            Topic::ExcusedCommand { rule } => {
+                &format!("the rule `{rule}` excused a command that ended {}", rule.condition())
+            }
+            Topic::ExcusedTests { command } => {
+                &format!("failed tests of {command} do not count, because the command was excused")
+            }
+            Topic::UnfinishedJunit { command } => {
+                &format!("{command} has left a JUnit file unfinished, which may lack failed tests")
+            }
+            Topic::FinallyNotRun { command } => {
+                &format!("{command} did not run, because not every command ended by itself")
+            }
+            Topic::MissingTool { command, tool } => &format!("{command} called {tool}, which is not installed"),
+            Topic::StalledCommand { command, has_succeeded: true, stall } => &format!("{command} was stopped: {stall}"),
+            Topic::StalledCommand { command, stall, .. } => &format!("{command} never succeeded: {stall}"),
+            Topic::Retired { sentence } => sentence,
+        };
+        f.write_str(sentence)
+    }
+}

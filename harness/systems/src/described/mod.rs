@@ -1,0 +1,429 @@
+//! Systems that their users describe in a file: how a node is started, when it is ready, and how clients reach it.
+
+mod command;
+mod description;
+mod dump;
+mod http;
+mod inherit;
+mod layout;
+mod log;
+mod mistake;
+mod node;
+mod probe;
+mod ready;
+mod redis;
+mod start;
+mod template;
+mod verdict;
+
+pub use description::Description;
+pub use mistake::Mistake;
+
+use crate::{
+    assertions::Outlet,
+    checker::{CheckResult, replicas::Dump},
+    client::{
+        Client, ClientSpec, DataType, Endpoint, HostNames,
+        resp::{RespMapping, StandardMapping},
+    },
+    launch::FailedStarts,
+    lock,
+    protocol::program::{ClientLog, request_type},
+    span::Span,
+    store::RunDir,
+    system::{
+        Action, BoxFuture, Change, CommandRules, Joining, LogRules, Membership, NodeSpec, NodeStatus, Pattern, Profile,
+        StatusPoller, System,
+    },
+    test::{RaftSettings, Role, Test},
+    view,
+};
+use command::CommandLine;
+use description::{Access, NodeDescription, Protocol};
+use log::Log;
+use nix::sys::signal::Signal;
+use node::{LeaderPoller, LeaderSource, Node};
+use ready::Ready;
+use start::{Start, command_of};
+use std::{
+    collections::BTreeSet,
+    io,
+    net::SocketAddr,
+    path::{Path, PathBuf},
+    process::Command,
+    sync::{
+        Arc, Mutex,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
+    time::Duration,
+};
+use template::Values;
+
+/// How long a change of leader may take if the description does not say it. Most systems need less.
+const FAIL_OVER: Duration = Duration::from_secs(10);
+
+/// Only the lengths of faults follow from this time.
+const WITHOUT_SERVER: Duration = Duration::from_secs(2);
+
+/// A system with a description.
+pub struct DescribedSystem {
+    name: String,
+    description: Description,
+    /// The folder in which all commands run.
+    folder: PathBuf,
+    nodes: Mutex<Vec<Arc<Node>>>,
+    /// Whether the command that sets up the cluster has still to run. Until then, nodes may be unable to name a leader.
+    awaits_setup: Arc<AtomicBool>,
+    failed_starts: Arc<FailedStarts>,
+}
+
+impl DescribedSystem {
+    pub fn new(name: impl Into<String>, description: Description, folder: impl Into<PathBuf>) -> DescribedSystem {
+        let awaits_setup = Arc::new(description.cluster.setup.is_some().into());
+        DescribedSystem {
+            name: name.into(),
+            description,
+            folder: folder.into(),
+            nodes: Mutex::default(),
+            awaits_setup,
+            failed_starts: Arc::default(),
+        }
+    }
+
+    fn start<'a>(&'a self, test: &'a Test, node: &'a NodeSpec) -> Start<'a> {
+        let role = test.role_of(&node.name).map(|role| role.name.as_str());
+        let founder = role.and_then(|role| test.nodes_of(role)).unwrap_or_else(|| test.node_names());
+        Start {
+            description: self.description.of_role(role),
+            values: Values::new(node, test, &self.description),
+            folder: &self.folder,
+            data: &node.data,
+            binaries: &test.binaries,
+            is_first: founder.first() == Some(&node.name),
+            joins: node.joins,
+        }
+    }
+
+    /// Returns a node that was started.
+    fn node(&self, is_wanted: impl Fn(&Node) -> bool) -> io::Result<Arc<Node>> {
+        lock(&self.nodes).iter().find(|node| is_wanted(node)).cloned().ok_or_else(|| io::ErrorKind::NotConnected.into())
+    }
+
+    fn leader_source(&self, node: &Node) -> Option<LeaderSource> {
+        let is_asked = node.is_of_first_role && !self.awaits_setup.load(Relaxed);
+        match (&self.description.node.leader, &self.description.client.access) {
+            _ if !is_asked || !self.description.has_leader_source() => None,
+            (Some(command), _) => Some(LeaderSource::Command(command.clone())),
+            (None, Access::Program(command)) => Some(LeaderSource::Client(command.clone())),
+            (None, Access::Http(api)) => Some(LeaderSource::Http(Arc::clone(api))),
+            (None, Access::Protocol(..) | Access::None) => None,
+        }
+    }
+}
+
+/// Runs a command with the values of a node, and some more.
+fn run(
+    node: io::Result<Arc<Node>>,
+    name: &str,
+    command: &CommandLine,
+    more: Vec<(&str, String)>,
+) -> BoxFuture<'static, io::Result<()>> {
+    let errand = node.map(|node| (node.errand(name, command, &node.values.with(more)), node.command_limit));
+    Box::pin(async move {
+        let (errand, limit) = errand?;
+        errand.run(limit).await.map(drop)
+    })
+}
+
+impl System for DescribedSystem {
+    fn name(&self) -> &str {
+        &self.name
+    }
+
+    fn summary(&self) -> &'static str {
+        "a system that its user has described"
+    }
+
+    fn profile(&self, test: &Test) -> Option<Profile> {
+        let node = &self.description.node;
+        let usual = if self.description.has_server { FAIL_OVER } else { WITHOUT_SERVER };
+        let fail_over = node.fail_over.map_or(usual, |Span(limit)| limit);
+        let has_server = self.description.has_server;
+        let raft = self.description.raft.as_ref().and_then(RaftSettings::if_on);
+        let mut conventions = test.implied_conventions();
+        conventions.has_client_programs &= !matches!(self.description.client.access, Access::Http(_));
+        let layouts = self.description.layouts(test.commands.is_some());
+        let has_commands_on_nodes =
+            test.commands.is_some() && self.command_rules().on.is_some() || !layouts.command_folders.is_empty();
+        // The programs of an image expect `/run` for themselves, as in a container.
+        conventions.has_own_locks = has_commands_on_nodes || layouts.roles.values().any(|it| it.root.is_some());
+        conventions.layouts = layouts;
+        for (role, described) in self.description.nodes() {
+            let nodes = test.nodes_of(role).unwrap_or_else(|| test.node_names());
+            conventions.host_names.extend(nodes.into_iter().zip(described.host_names.clone()));
+        }
+        Some(Profile {
+            conventions,
+            has_server,
+            has_client: !matches!(self.description.client.access, Access::None),
+            has_links: has_server,
+            nodes_max: (!has_server).then_some(1),
+            value_bytes_max: self.description.cluster.value_bytes_max,
+            awaits_setup: self.description.cluster.setup_complete,
+            names_leader: self.description.has_leader_source() || raft.is_some() && test.first_nodes().len() > 1,
+            raft: raft.map(|raft| RaftSettings { folder: self.folder.clone(), ..raft }),
+            allows_tracing: !node.wall_clock_only,
+            has_user_probes: true,
+            may_detach: true,
+            offers_stale_reads: false,
+            states_fail_over: node.fail_over.is_some(),
+            short_timeout: fail_over / 5,
+            // All nodes use the same ports.
+            ..Profile::sandboxed(test, fail_over).starting_within(node.start_limit.map(|Span(limit)| limit))
+        })
+    }
+
+    fn command(&self, test: &Test, spec: &NodeSpec) -> Command {
+        let start = self.start(test, spec);
+        let profile = Profile::of(self, test);
+        let peers = spec.peers.iter().chain(&spec.spares).map(|peer| (&peer.name, peer.client));
+        let all: BTreeSet<_> = peers.chain([(&spec.name, spec.client)]).map(|node| (node.0.len(), node)).collect();
+        let client_log = ClientLog(RunDir::of_node_data(&spec.data).client_log());
+        // A library may use one system for several runs.
+        let former = self.node(|known| known.name == spec.name && known.client_log.0 == client_log.0).ok();
+        let node = Node {
+            name: spec.name.clone(),
+            address: spec.client,
+            control: spec.control,
+            all: all.into_iter().map(|(_, (name, address))| Endpoint { name: name.clone(), address }).collect(),
+            host_names: HostNames::new(profile.conventions.host_names.clone()),
+            description: start.description.clone(),
+            is_of_first_role: test.role_of(&spec.name) == test.roles.first(),
+            folder: self.folder.clone(),
+            values: start.values.clone(),
+            assertions: Outlet::of_errands(&RunDir::of_node_data(&spec.data), &spec.name)
+                .in_view(view::data(spec.client.ip()).is_some()),
+            failed_starts: Arc::clone(&self.failed_starts),
+            log: Log::of(&spec.data),
+            setup_mark: self.setup_mark(test, spec),
+            client_log,
+            client_start_limit: Duration::from_millis(test.recovery_ms).max(2 * profile.fail_over),
+            command_limit: profile.start_limit,
+            questions: former.map(|former| former.questions.after_restart()).unwrap_or_default(),
+        };
+        let mut nodes = lock(&self.nodes);
+        nodes.retain(|known| known.name != spec.name);
+        nodes.push(Arc::new(node));
+        start.main()
+    }
+
+    fn other_commands(&self, test: &Test, node: &NodeSpec) -> Vec<(String, Command)> {
+        let start = self.start(test, node);
+        start.description.processes.iter().map(|(name, command)| (name.clone(), start.other(command))).collect()
+    }
+
+    fn process_names(&self, role: Option<&str>) -> Vec<String> {
+        self.description.of_role(role).processes.keys().cloned().collect()
+    }
+
+    fn setup_mark(&self, test: &Test, node: &NodeSpec) -> Option<PathBuf> {
+        let start = self.start(test, node);
+        start.has_preparation().then(|| start.prepared())
+    }
+
+    fn prepare(&self, nodes: &[Endpoint]) -> BoxFuture<'static, io::Result<()>> {
+        let Some(command) = &self.description.cluster.setup else { return Box::pin(async { Ok(()) }) };
+        let done = run(self.node(|node| node.name == nodes[0].name), "setup", command, Vec::new());
+        let awaits_setup = Arc::clone(&self.awaits_setup);
+        Box::pin(async move {
+            done.await.map_err(|error| io::Error::new(io::ErrorKind::InvalidInput, error))?;
+            awaits_setup.store(false, Relaxed);
+            Ok(())
+        })
+    }
+
+    fn program_names(&self) -> BTreeSet<String> {
+        let commands = self.description.nodes().flat_map(|(_, node)| node.commands());
+        let of_node = commands.filter(|(keys, _)| !["ready", "leader", "digest"].contains(&keys[0]));
+        of_node.flat_map(|(_, command)| command.files()).map(str::to_owned).collect()
+    }
+
+    fn status(&self, client: SocketAddr, limit: Duration) -> BoxFuture<'static, io::Result<NodeStatus>> {
+        let node = self.node(|node| node.control == client).map(|node| (self.leader_source(&node), node));
+        Box::pin(async move {
+            let (leader, node) = node?;
+            node.status(leader.as_ref(), limit).await
+        })
+    }
+
+    fn status_poller(&self, client: SocketAddr) -> Option<Box<dyn StatusPoller>> {
+        let node = self.node(|node| node.control == client).ok()?;
+        Some(Box::new(LeaderPoller { source: self.leader_source(&node)?, node, has_named_leader: false }))
+    }
+
+    fn client(&self, spec: ClientSpec, mapping: Arc<dyn RespMapping>) -> Box<dyn Client> {
+        let home = self.node(|node| node.name == spec.nodes[spec.home()].name);
+        match &self.description.client.access {
+            Access::Program(command) => {
+                let node = home.expect("clients use nodes that were started");
+                Box::new(node.client(command, &node.values, spec).with_reuse(self.description.client.reuse))
+            }
+            Access::Http(api) => {
+                let node = home.expect("clients use nodes that were started");
+                Box::new(node.http_client(api, node.values.clone(), &spec))
+            }
+            Access::None => unreachable!("a system without a client offers no operation"),
+            Access::Protocol(Protocol::Redis, port) => {
+                let others = home.as_ref().map(|node| node.others(&spec)).unwrap_or_default();
+                let host_names = home.map(|node| node.host_names.clone()).unwrap_or_default();
+                redis::client(*port, spec, &others, host_names, mapping)
+            }
+        }
+    }
+
+    fn offers(&self, data: DataType, function: &str) -> bool {
+        let client = &self.description.client;
+        match &client.operations {
+            None => data.is_standard() && !matches!(client.access, Access::None),
+            // Their requests have the names of those of sets, with other fields.
+            Some(_) if matches!(data, DataType::GrowingSet | DataType::Sum { .. }) => false,
+            Some(_) if let Access::Http(api) = &client.access => api.request(data, function).is_some(),
+            Some(_) if !data.is_standard() && !matches!(client.access, Access::Program(_)) => false,
+            Some(_) => request_type(data, function).is_some_and(|request| client.offers(request)),
+        }
+    }
+
+    fn takes_long_numbers(&self) -> bool {
+        self.description.cluster.long_numbers
+    }
+
+    fn offers_extra(&self, function: &str) -> bool {
+        let client = &self.description.client;
+        let is_known =
+            !matches!(client.access, Access::Protocol(..)) || StandardMapping::EXTRA_FUNCTIONS.contains(&function);
+        is_known && client.offers(function)
+    }
+
+    fn roles(&self) -> Vec<Role> {
+        let node = &self.description.node;
+        let is_plain = self.description.roles.is_empty() && node.role.is_none() && node.needs.is_none();
+        if is_plain { Vec::new() } else { self.description.all_roles() }
+    }
+
+    fn is_dependency(&self, role: Option<&str>) -> bool {
+        self.description.of_role(role).dependency
+    }
+
+    fn is_supervised(&self, role: &str) -> bool {
+        self.description.of_role(Some(role)).supervised
+    }
+
+    fn installed_server(&self, role: &str) -> Option<String> {
+        let NodeDescription { command, ready, .. } = self.description.of_role(Some(role));
+        let is_own = |word: &str| Path::new(word).is_relative() && self.folder.join(word).exists();
+        let has_data = command.templates().iter().any(|word| word.text().contains("{data}"));
+        let is_server = has_data || matches!(ready, Ready::Tcp(_) | Ready::Command(_));
+        command.files().next().filter(|_| is_server && !command.files().any(is_own)).map(str::to_owned)
+    }
+
+    fn expected_errors(&self) -> &[Pattern] {
+        &self.description.commands.expected
+    }
+
+    fn actions(&self) -> Vec<Action> {
+        let actions = self.description.actions.iter();
+        actions.map(|(name, it)| Action { name: name.clone(), target: it.target, role: it.role.clone() }).collect()
+    }
+
+    fn act(&self, action: &str, spec: &NodeSpec) -> BoxFuture<'static, io::Result<()>> {
+        match self.description.actions.get(action) {
+            Some(found) => run(self.node(|node| node.name == spec.name), action, &found.command, Vec::new()),
+            None => Box::pin(async { Err(io::ErrorKind::Unsupported.into()) }),
+        }
+    }
+
+    fn stop_signal(&self, role: Option<&str>) -> Signal {
+        self.description.of_role(role).stop_signal.unwrap_or(Signal::SIGTERM)
+    }
+
+    fn dump(&self, spec: &NodeSpec) -> Option<BoxFuture<'static, io::Result<Dump>>> {
+        self.node(|node| node.name == spec.name).ok()?.dump(&self.description.client)
+    }
+
+    fn membership(&self) -> Option<&dyn Membership> {
+        self.description.members.is_some().then_some(self)
+    }
+
+    fn command_rules(&self) -> CommandRules {
+        let commands = &self.description.commands;
+        let on = self.roles_of_commands().into_iter().next();
+        let timeout = commands.timeout.map_or(CommandRules::default().timeout, |Span(time)| time);
+        CommandRules { on, timeout, endings: commands.endings }
+    }
+
+    fn roles_of_commands(&self) -> Vec<String> {
+        self.description.roles_of_commands()
+    }
+
+    fn starts_unaided(&self) -> bool {
+        let Description { cluster, has_server, .. } = &self.description;
+        let is_plain =
+            |(_, node): (_, &NodeDescription)| node.setup.is_none() && node.first_command.is_none() && !node.dependency;
+        let has_setup = cluster.setup.is_some() || cluster.setup_complete == Some(true);
+        *has_server && !has_setup && self.description.nodes().all(is_plain)
+    }
+
+    fn has_faults_in_first(&self) -> bool {
+        self.description.commands.faults_in_first
+    }
+
+    fn test_command(&self, program: &str, test: &Test, node: &NodeSpec) -> Command {
+        let Start { description, values, folder, .. } = self.start(test, node);
+        let mut command = command_of((program.to_owned(), Vec::new()), description, &values, folder);
+        command.envs(self.description.commands.environment.iter().map(|(name, text)| (name, text.fill(&values))));
+        command.env("WHITEWATER_SYSTEM", folder);
+        command
+    }
+
+    fn failed_starts(&self) -> Option<&FailedStarts> {
+        Some(&self.failed_starts)
+    }
+
+    fn log_rules(&self) -> LogRules {
+        self.description.logs.clone()
+    }
+
+    fn has_announced_stop(&self, name: &str, last_output: &str) -> bool {
+        let (rules, node) = (&self.description.logs, self.node(|node| node.name == name));
+        rules.announces_stop(last_output) || node.is_ok_and(|node| rules.announces_stop(&node.log.last_lines()))
+    }
+
+    fn own_check(&self, first: &NodeSpec, history: &Path) -> Option<BoxFuture<'static, CheckResult>> {
+        let (command, node) = (self.description.cluster.check.as_ref()?, self.node(|it| it.name == first.name).ok()?);
+        let errand = node.errand("check", command, &node.values.with([("history", history.display().to_string())]));
+        Some(Box::pin(async move { verdict::of(errand.output(node.command_limit).await) }))
+    }
+}
+
+impl Membership for DescribedSystem {
+    fn change(&self, leader: SocketAddr, change: &Change<'_>, _: Duration) -> BoxFuture<'static, io::Result<()>> {
+        let asked = self.node(|node| node.control == leader);
+        let (name, command, member) = match (change, &self.description.members) {
+            (Change::Add(member, ..), Some(members)) => ("add", &members.add, *member),
+            (Change::Remove(member), Some(members)) => ("remove", &members.remove, *member),
+            (Change::Promote(_), _) => return Box::pin(async { Ok(()) }),
+            _ => return Box::pin(async { Err(io::ErrorKind::Unsupported.into()) }),
+        };
+        let values =
+            asked.as_ref().ok().and_then(|node| node.host_names.find(&node.all, member)).map(Values::of_member);
+        run(asked, name, command, values.unwrap_or_default())
+    }
+
+    fn joining(&self) -> Joining {
+        Joining::EmptyBeforeRequest
+    }
+
+    fn can_transfer(&self) -> bool {
+        false
+    }
+}
