@@ -67,6 +67,8 @@
 
 mod access;
 pub mod assertions;
+#[doc(hidden)]
+pub mod deprecated;
 mod durability;
 pub mod history;
 mod impossible;
@@ -105,6 +107,9 @@ mod verdict;
 mod visibility;
 mod witness;
 
+#[doc(hidden)]
+#[allow(deprecated)]
+pub use deprecated::root::*;
 pub use durability::{Durability, WriteOrder};
 #[doc(hidden)]
 pub use impossible::IMPOSSIBLE_VALUE;

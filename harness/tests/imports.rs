@@ -58,6 +58,7 @@ const NODE: &[(&str, &str)] = &[
     ("storage", "crash_point raft"),
     ("transport", "raft"),
     ("server", "allocator crash_point kv raft storage transport"),
+    ("deprecated", "kv server"),
 ];
 
 /// The modules of the command line, each with those that it may import.

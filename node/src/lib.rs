@@ -7,6 +7,7 @@
 pub mod allocator;
 #[doc(hidden)]
 pub mod crash_point;
+mod deprecated;
 pub mod kv;
 pub mod raft;
 pub mod server;

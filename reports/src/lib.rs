@@ -12,6 +12,7 @@ mod axis;
 #[doc(hidden)]
 pub mod compare;
 mod console;
+mod deprecated;
 mod explanation;
 mod fault_row;
 mod figures;
@@ -52,6 +53,8 @@ pub mod wrap;
 mod write;
 
 pub use console::Console;
+#[doc(hidden)]
+pub use deprecated::*;
 #[doc(hidden)]
 pub use explanation::Inquiry;
 pub use explanation::{Explanation, Question};

@@ -31,6 +31,8 @@
 
 mod line;
 
+#[doc(hidden)]
+pub use crate::deprecated::trace::*;
 use serde::{Deserialize, Serialize, de};
 
 /// The version of the format, as in [`TraceEventKind::Start`]. All earlier versions can also be read.

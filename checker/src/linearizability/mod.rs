@@ -15,17 +15,19 @@ mod certificate;
 mod checkable;
 mod combine;
 mod decision;
-mod explanation;
+pub(crate) mod explanation;
 mod history;
-mod key;
-mod minimal;
-mod monitors;
+pub(crate) mod key;
+pub(crate) mod minimal;
+pub(crate) mod monitors;
 mod problem;
 mod prospect;
 mod relevant;
 mod search;
 mod specification;
 
+#[doc(hidden)]
+pub use crate::deprecated::linearizability::*;
 pub use certificate::{Proof, certify, prove};
 pub use checkable::Checkable;
 pub use combine::combine;

@@ -56,6 +56,12 @@ pub struct CasRegister {
 }
 
 impl CasRegister {
+    /// For callers that do not import [`Object`].
+    #[doc(hidden)]
+    pub fn entry(&mut self, operation: &crate::history::Operation) -> Result<Option<super::Entry<RegisterOp>>, String> {
+        Object::entry(self, operation)
+    }
+
     /// Creates a register that holds `initial`; `Null` means no value.
     pub fn new(initial: &Value) -> CasRegister {
         let mut register = CasRegister { values: Values::default() };

@@ -1,19 +1,28 @@
 //! The objects by which histories can be judged. To add one, write its model in a file of its own, add it to
 //! [`ObjectKind`], and let `linearizability` know it.
 
-mod append_list;
+#[doc(hidden)]
+pub mod append_list;
 mod cas_register;
-mod counter;
+#[doc(hidden)]
+pub mod counter;
 mod interner;
-mod kv;
+#[doc(hidden)]
+pub mod kv;
 mod model;
-mod multi_register;
-mod mutex;
+#[doc(hidden)]
+pub mod multi_register;
+#[doc(hidden)]
+pub mod mutex;
 mod object;
-mod queue;
-mod set;
+#[doc(hidden)]
+pub mod queue;
+#[doc(hidden)]
+pub mod set;
 mod wrong_answer;
 
+#[doc(hidden)]
+pub use crate::deprecated::objects::*;
 pub use append_list::{AppendList, ListOp};
 pub use cas_register::{CasRegister, RegisterOp, ValueId};
 pub use counter::{Counter, CounterOp};

@@ -33,6 +33,8 @@ mod property;
 mod quorum;
 mod replay;
 
+#[doc(hidden)]
+pub use crate::deprecated::raft_safety::*;
 pub use parse::{Reader, parse, parse_line};
 pub use property::{Property, TracePosition};
 

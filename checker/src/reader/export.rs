@@ -25,7 +25,7 @@ pub fn export(path: &Path, key: Option<&str>, most: u64, mut take: impl FnMut(&s
 }
 
 /// Returns the event as Jepsen writes it; `None` if it is an operation on another key.
-fn line(position: u64, event: &Written, key: Option<&str>, has_sets: bool) -> Option<String> {
+pub fn line(position: u64, event: &Written, key: Option<&str>, has_sets: bool) -> Option<String> {
     let value = match (key, event.process) {
         (None, _) | (_, Some(Process::Nemesis)) => &*event.value,
         (Some(key), _) => match event.value.as_array().map(Vec::as_slice) {

@@ -12,18 +12,18 @@
 //! For long files without any peculiarities, `usual` does the first four steps at once.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types, reason = "this module reads files")]
 
-mod export;
+pub(crate) mod export;
 mod keys;
 mod known;
 mod lines;
 mod log;
 mod maps;
-mod notation;
+pub(crate) mod notation;
 mod order;
 mod recorded;
 mod text;
 mod usual;
-mod written;
+pub(crate) mod written;
 
 pub use export::export;
 pub use known::{KnownHistory, known_histories};

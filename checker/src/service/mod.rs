@@ -2,9 +2,9 @@
 //! they read, how often leaders were elected, and which situations occurred.
 
 mod availability;
-mod availability_rule;
+pub(crate) mod availability_rule;
 mod coverage;
-mod elections;
+pub(crate) mod elections;
 mod majority;
 mod performance;
 mod situation_kind;

@@ -5,8 +5,13 @@
 //! Histories are generated event by event, so the memory usage depends only on the number of open operations.
 
 mod injection;
+mod transactions;
 
+#[doc(hidden)]
+pub use crate::deprecated::synthetic::*;
 pub use injection::Injection;
+#[doc(hidden)]
+pub use transactions::{TransactionRecipe, transactions};
 
 use crate::history::MISMATCH;
 use crate::history::{Event, EventIndex, EventType, Process, ProcessId};

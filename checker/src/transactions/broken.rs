@@ -68,7 +68,7 @@ pub(super) fn forbids(model: Model, anomaly: Anomaly, inferred: bool) -> bool {
 /// `inferred` tells whether the order of versions was inferred from transactions that read one version and wrote the
 /// next, as it is for registers. Such an order is certain only from read-committed on: if the version that was read
 /// were later than the one that was written, its writer and this transaction would form a cycle of ww and wr.
-fn ruling_out(anomaly: Anomaly, inferred: bool) -> &'static [Model] {
+pub fn ruling_out(anomaly: Anomaly, inferred: bool) -> &'static [Model] {
     use Model::*;
     match anomaly {
         Anomaly::Cycle(Class::G0, Order::Plain) if inferred => &[ReadCommitted],

@@ -11,15 +11,17 @@
 //! described, each of its edges is derived again from the transactions themselves. If that fails, it is an error of
 //! this checker, and the cycle does not count as an anomaly.
 
-mod anomaly;
-mod broken;
+#[doc(hidden)]
+pub mod anomaly;
+pub(crate) mod broken;
 mod components;
 mod cycles;
 mod evidence;
 mod exact;
 mod explain;
 mod findings;
-mod graph;
+#[doc(hidden)]
+pub mod graph;
 pub mod history;
 mod isolation;
 mod key_type;
@@ -31,6 +33,8 @@ mod rw_register;
 mod tell;
 mod zones;
 
+#[doc(hidden)]
+pub use crate::deprecated::transactions::*;
 pub use history::History;
 pub use isolation::Isolation;
 pub use key_type::KeyType;

@@ -3,6 +3,9 @@
 //! The relations between the models follow Adya's thesis, Cerone and Gotsman (PODC 2016) for snapshot isolation, and
 //! Daudjee and Salem (VLDB 2006) for sessions. Predicates are not supported here.
 
+#[doc(hidden)]
+pub use super::broken::Broken;
+
 /// A consistency model.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Model {

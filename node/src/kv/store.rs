@@ -34,7 +34,7 @@ pub struct Store {
     /// missing key sometimes counts as changed although it is not. An exact record of all removed keys would grow
     /// without limit.
     pub(super) removals: ChunkedMap<u16, u64>,
-    pub(super) sessions: Sessions,
+    pub(crate) sessions: Sessions,
 }
 
 /// The number of different hashes in [`Store::removals`].

@@ -4,6 +4,8 @@ use super::{
     quorum,
     types::{Incarnation, LogIndex, NodeId},
 };
+#[doc(hidden)]
+pub use VoteResult as Outcome;
 use serde::{Deserialize, Serialize};
 use std::{
     collections::{BTreeMap, BTreeSet},

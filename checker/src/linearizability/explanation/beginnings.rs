@@ -12,7 +12,7 @@ pub const NAIVE_MAX: usize = 14;
 
 /// Returns the first few longest prefixes of an order, and the number of all. Returns none if there are too many
 /// entries to enumerate them.
-pub fn beginnings<O: Object>(model: &O, entries: &[Entry<O::Op>]) -> (Vec<Beginning>, usize) {
+pub(super) fn beginnings<O: Object>(model: &O, entries: &[Entry<O::Op>]) -> (Vec<Beginning>, usize) {
     if entries.len() > NAIVE_MAX {
         return (Vec::new(), 0);
     }
@@ -40,10 +40,10 @@ pub fn beginnings<O: Object>(model: &O, entries: &[Entry<O::Op>]) -> (Vec<Beginn
 
 /// All prefixes of orders, found without any cut. The keys are the operations in a prefix, as bits, and the state after
 /// it. The values are the configuration before the last operation, and that operation; `None` for the empty prefix.
-type Reach<S> = BTreeMap<(u32, S), Option<(u32, S, usize)>>;
+pub type Reach<S> = BTreeMap<(u32, S), Option<(u32, S, usize)>>;
 
 /// Returns all prefixes of orders of at most [`NAIVE_MAX`] operations.
-fn reach<M: Model>(model: &M, entries: &[Entry<M::Op>]) -> Reach<M::State> {
+pub fn reach<M: Model>(model: &M, entries: &[Entry<M::Op>]) -> Reach<M::State> {
     let mut reach: Reach<M::State> = crate::sort::tree([((0, model.initial()), None)]);
     // Every step adds a bit, so the successors of a configuration come after it in the order of the map.
     let mut next = Some((0, model.initial()));
@@ -63,6 +63,6 @@ fn reach<M: Model>(model: &M, entries: &[Entry<M::Op>]) -> Reach<M::State> {
 }
 
 /// Returns an operation that is not placed yet, but must come before operation `i`.
-fn late_for<O>(entries: &[Entry<O>], placed: u32, i: usize) -> Option<usize> {
+pub fn late_for<O>(entries: &[Entry<O>], placed: u32, i: usize) -> Option<usize> {
     (0..entries.len()).find(|&j| placed >> j & 1 == 0 && entries[j].ret < entries[i].call && entries[j].required)
 }

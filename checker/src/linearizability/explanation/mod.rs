@@ -2,7 +2,7 @@
 
 mod accusation;
 mod argument;
-mod beginnings;
+pub(crate) mod beginnings;
 mod class;
 mod counter;
 mod evidence;

@@ -1,18 +1,17 @@
 //! Generated histories of transactions on lists, which are correct by construction. Each transaction takes effect
 //! atomically at one moment between its invocation and its completion. If its outcome is unknown, it may also have no
 //! effect.
-#![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
-use rand::{RngExt, rngs::Xoshiro256PlusPlus};
-use serde_json::Value;
-use whitewater_model::{
-    checker::transactions::{
+use crate::{
+    history::{Outcome, ProcessId},
+    seed,
+    transactions::{
         KeyType,
         history::{History, NEVER, Op},
     },
-    history::{Outcome, ProcessId},
-    seed,
 };
+use rand::{RngExt, rngs::Xoshiro256PlusPlus};
+use serde_json::Value;
 
 /// The maximum number of operations in a transaction.
 const OPERATIONS_MAX: usize = 4;

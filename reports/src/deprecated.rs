@@ -1,0 +1,9 @@
+//! Items that only earlier releases documented. See docs/compatibility.md.
+
+use whitewater_model::checker::Results;
+use std::{io::Write, path::Path};
+
+#[deprecated(note = "print the text of `summary`")]
+pub fn print_summary(results: &Results, directory: &Path) {
+    let _ = anstream::stdout().write_all(crate::summary(results, directory).as_bytes());
+}
