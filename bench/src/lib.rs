@@ -32,12 +32,12 @@ pub use connection::{Connection, Operation};
 pub use cpu::cpu_time;
 pub use election::{Electorate, Replacement};
 pub use growth::TRANSACTION_KEYS;
-#[doc(inline)]
-pub use whitewater_model::synthetic::{TransactionRecipe, transactions};
 pub use judging::{GeneratedHistory, Judged};
 pub use load::{Load, Measurement};
 pub use restart::Restart;
 pub use running_cluster::{ClusterSetup, RunningCluster, Target, Wiring};
+#[doc(inline)]
+pub use whitewater_model::synthetic::{TransactionRecipe, transactions};
 
 use std::{io, net::SocketAddr, time::Duration};
 use whitewater_engine::{client::Garbled, world::WorldError};

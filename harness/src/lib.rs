@@ -58,6 +58,8 @@
 //!
 //! A violation is a result, not an error. The run's files are in the folder `runs`, where `whitewater explain` reads them.
 
+mod deprecated;
+
 #[doc(hidden)]
 pub mod assertions {
     pub use whitewater_engine::assertions::*;
@@ -75,6 +77,7 @@ pub mod client {
 
 #[doc(hidden)]
 pub mod cluster {
+    pub use crate::deprecated::cluster::*;
     pub use whitewater_engine::cluster::*;
 }
 
@@ -97,15 +100,20 @@ pub mod generator {
 }
 
 pub mod nemesis {
+    #[doc(hidden)]
+    pub use crate::deprecated::nemesis::*;
     pub use whitewater_engine::nemesis::*;
 }
 
 #[doc(hidden)]
 pub mod net {
+    pub use crate::deprecated::net::*;
     pub use whitewater_engine::net::*;
 }
 
 pub mod outcome {
+    #[doc(hidden)]
+    pub use crate::deprecated::outcome::*;
     pub use whitewater_model::outcome::*;
 }
 
@@ -120,6 +128,7 @@ pub mod runner {
 
 #[doc(hidden)]
 pub mod search {
+    pub use crate::deprecated::search::*;
     pub use whitewater_search::search::*;
 }
 
@@ -135,6 +144,7 @@ pub mod shell {
 
 #[doc(hidden)]
 pub mod shrink {
+    pub use crate::deprecated::shrink::*;
     pub use whitewater_search::shrink::*;
 }
 
@@ -158,6 +168,8 @@ pub mod statistics {
 }
 
 pub mod store {
+    #[doc(hidden)]
+    pub use crate::deprecated::store::*;
     pub use whitewater_model::store::*;
 }
 

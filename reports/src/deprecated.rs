@@ -1,7 +1,7 @@
 //! Items that only earlier releases documented. See docs/compatibility.md.
 
-use whitewater_model::checker::Results;
 use std::{io::Write, path::Path};
+use whitewater_model::checker::Results;
 
 #[deprecated(note = "print the text of `summary`")]
 pub fn print_summary(results: &Results, directory: &Path) {

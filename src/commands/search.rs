@@ -113,7 +113,8 @@ pub fn search(options: &SearchOptions) -> Result<(State, PathBuf), Failure> {
     };
     let folder = options.resume.clone().map_or_else(|| folder(&usual.out, "search"), Ok)?;
     let limits = Limits { time: options.budget.0, trials: options.trials, jobs: options.jobs.map(usize::from) };
-    let mut search = Search::new(variants, accepted.unwrap_or_default(), (state, folder.clone()), limits, &Terminal)?;
+    let mut search =
+        Search::with_limits(variants, accepted.unwrap_or_default(), (state, folder.clone()), limits, &Terminal)?;
     simulated.into_iter().for_each(|variants| search.may_simulate(variants));
     search.sources.clone_from(&options.sources);
     let budget = options.trials.map_or(options.budget.to_string(), |trials| plural(trials, "trial", "trials"));

@@ -2,6 +2,7 @@
 
 pub(crate) mod activity;
 mod clock;
+mod deprecated;
 mod disk;
 pub(crate) mod end;
 mod failures;

@@ -21,7 +21,7 @@ fn draw(space: &Space, seed: u64, avoided: &[String]) -> Trial {
         greatest_rate: 5000.0,
         jobs: 1,
     };
-    space.draw(seed, &measured, avoided).expect("a trial")
+    space.draw_trial(seed, &measured, avoided).expect("a trial")
 }
 
 fn trials(options: &str, avoided: &[String]) -> Vec<Trial> {

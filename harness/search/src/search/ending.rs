@@ -181,7 +181,7 @@ impl Search<'_> {
         for (name, result) in &results.checkers {
             *state.judged_by.entry(name.clone()).or_default() += u64::from(is_judged(result));
         }
-        state.coverage.add(&proposal.faults, results, now_s);
+        state.coverage.add_trial(&proposal.faults, results, now_s);
     }
 }
 

@@ -19,6 +19,7 @@ mod calibration;
 mod comparison;
 mod corpus;
 mod cost;
+pub mod deprecated;
 mod draw;
 mod ending;
 mod feedback;

@@ -75,7 +75,7 @@ impl<'a> Search<'a> {
     ///
     /// # Errors
     /// If another search works there.
-    pub fn new(
+    pub fn with_limits(
         variants: &'a Variants,
         accepted: Accepted,
         (state, folder): (State, PathBuf),

@@ -4,6 +4,7 @@
 //! be no proxies between them.
 
 mod client;
+mod deprecated;
 mod lease;
 mod message;
 mod operator;
@@ -11,6 +12,8 @@ mod status;
 mod watch;
 mod wire;
 
+#[doc(hidden)]
+pub use deprecated::grpc;
 pub use wire::EtcdWireSystem;
 
 use crate::{

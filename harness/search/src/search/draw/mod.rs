@@ -32,7 +32,7 @@ use std::time::Duration;
 pub(super) type Rng = Xoshiro256PlusPlus;
 
 /// A trial takes at most this part of the rest of the budget, so that a short search has several trials.
-const PARTS_MIN: u32 = 4;
+pub(super) const PARTS_MIN: u32 = 4;
 /// Twice the usual default for the timeouts and the leases of libraries.
 const TIMEOUT_MAX: Duration = Duration::from_secs(120);
 
@@ -139,6 +139,15 @@ impl<'a> Draw<'a> {
         steps.iter().copied().filter(|step| !step.is_optional || self.rng.often()).collect()
     }
 
+    /// Draws episodes if the options allow them, and otherwise independent faults.
+    pub fn any(&mut self) -> Result<Trial, String> {
+        if self.space.allows_episodes() {
+            return self.episodes(None);
+        }
+        let settings = self.settings(None);
+        self.independent(settings)
+    }
+
     /// Draws a trial with episodes of random patterns.
     pub fn episodes(&mut self, workload: Option<String>) -> Result<Trial, String> {
         let settings = self.settings(workload);
@@ -174,13 +183,8 @@ impl Space {
     ///
     /// # Errors
     /// If the options do not fit the drawn settings.
-    pub fn draw(&self, seed: u64, profile: &Measurements, avoided: &[String]) -> Result<Trial, String> {
+    pub fn draw_trial(&self, seed: u64, profile: &Measurements, avoided: &[String]) -> Result<Trial, String> {
         let state = State::default();
-        let mut draw = Draw::new(self, &state, profile, seed, avoided.to_vec());
-        if self.allows_episodes() {
-            return draw.episodes(None);
-        }
-        let settings = draw.settings(None);
-        draw.independent(settings)
+        Draw::new(self, &state, profile, seed, avoided.to_vec()).any()
     }
 }

@@ -38,21 +38,21 @@ pub struct Timeline {
     /// Whether episodes get bursts in random phases.
     pub has_bursts: bool,
     /// Whether the trial may have faults that last until availability is judged.
-    pub(super) tests_availability: bool,
-    pub(super) has_trace: bool,
+    pub tests_availability: bool,
+    pub has_trace: bool,
     /// The nodes of the first role, or those of the application if that is a single node of a dependency. In the present
     /// episode, the first one stands for the leader.
-    pub(super) nodes: Vec<String>,
-    dependencies: Vec<String>,
+    pub nodes: Vec<String>,
+    pub dependencies: Vec<String>,
     /// The share of its operations that a burst keeps.
     pub load: f64,
     /// The group of the last fault that was drawn, and that of the main fault of the episode.
-    pub(super) last_group: Group,
-    pub(super) main_group: Group,
+    pub last_group: Group,
+    pub main_group: Group,
     /// The actions that run throughout the trial.
-    pub(super) routine: Vec<Action>,
-    chosen_length: Option<Duration>,
-    episode: u32,
+    pub routine: Vec<Action>,
+    pub chosen_length: Option<Duration>,
+    pub episode: u32,
 }
 
 impl Draw<'_> {

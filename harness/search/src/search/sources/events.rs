@@ -47,7 +47,7 @@ impl Source for Events {
         let seen = Seen { plan: faults, faults: ended.faults(), recovery };
         let rng = &mut seed::rng(test.seed, "events");
         for sighting in ended.events.iter().filter(|sighting| ended.is_new(sighting.time)) {
-            let is_listed = moments.add(sighting, &seen, ended.now_s);
+            let is_listed = moments.add_sighting(sighting, &seen, ended.now_s);
             // A branch lacks the end of its trial, and the pauses in which that has saved crash states.
             let comes_again = sighting.time < test.time_limit_ms * 1_000_000 && test.walk.is_none();
             if let Some(trial) = ended.in_corpus.filter(|_| is_listed && comes_again) {

@@ -67,7 +67,7 @@ impl Tally {
 
 impl Coverage {
     /// Adds a trial with this plan, which has ended at `now_s`.
-    pub fn add(&mut self, plan: &[PlannedFault], results: &Results, now_s: f64) {
+    pub fn add_trial(&mut self, plan: &[PlannedFault], results: &Results, now_s: f64) {
         let named = |fault: &'_ Fault| Some(plan.iter().find(|planned| planned.id == fault.id)?.kind.full_name());
         let has_worked = |fault: &Fault| fault.evidence.effect == Effect::Installed;
         for (fault, name) in results.faults.iter().filter_map(|fault| Some((fault, named(fault)?))) {

@@ -46,7 +46,7 @@ pub struct Seen<'a> {
 
 impl Moments {
     /// Adds an event of a trial that has ended at `now_s`. Returns whether the table has room for it.
-    pub(in crate::search) fn add(&mut self, sighting: &Sighting, trial: &Seen<'_>, now_s: f64) -> bool {
+    pub(in crate::search) fn add_sighting(&mut self, sighting: &Sighting, trial: &Seen<'_>, now_s: f64) -> bool {
         let has_room = self.0.len() < EVENTS_MAX || self.0.contains_key(&sighting.event);
         if has_room {
             let row = self.0.entry(sighting.event.clone()).or_insert(Row { first_s: now_s, ..Row::default() });
@@ -85,7 +85,7 @@ impl Row {
 }
 
 impl Seen<'_> {
-    fn pairs(&self) -> impl Iterator<Item = (&PlannedFault, &Fault)> {
+    pub(in crate::search) fn pairs(&self) -> impl Iterator<Item = (&PlannedFault, &Fault)> {
         self.faults.iter().filter_map(|fault| Some((self.plan.iter().find(|planned| planned.id == fault.id)?, fault)))
     }
 
