@@ -322,7 +322,8 @@ class Lines:
             case "struct_field":
                 yield f"field{name}: {syntax.type(inner)}"
             case "trait":
-                yield f"{keyword('unsafe', inner['is_unsafe'])}trait{syntax.generic(item, syntax.bounds(inner['bounds']))}"
+                supertraits = syntax.bounds(inner["bounds"])
+                yield f"{keyword('unsafe', inner['is_unsafe'])}trait{syntax.generic(item, supertraits)}"
                 yield from self.of_trait(item)
             case "function":
                 yield f"{syntax.qualifiers(inner)}fn{name}{syntax.generic(item, syntax.signature(inner))}"
