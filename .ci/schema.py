@@ -1,4 +1,4 @@
-"""Runs each nemesis of a built program, and validates the results against docs/results.schema.json."""
+"""Runs each nemesis, or some tests with violations, and validates the results against docs/results.schema.json."""
 
 import json
 import os
@@ -70,17 +70,18 @@ def check_violation(program: Path, options: str) -> None:
 
 
 def main() -> None:
-    if len(sys.argv) != 2:
-        sys.exit("usage: schema.py PROGRAM")
+    if len(sys.argv) != 3 or sys.argv[2] not in ("nemeses", "violations"):
+        sys.exit("usage: schema.py PROGRAM nemeses|violations")
     program = Path(sys.argv[1]).resolve()
     Draft202012Validator.check_schema(SCHEMA)
-    names = nemeses(program)
     with ThreadPoolExecutor(os.cpu_count()) as pool:
-        checks = [pool.submit(check_nemesis, program, name) for name in names]
-        checks += [pool.submit(check_violation, program, options) for options in VIOLATIONS]
+        if sys.argv[2] == "nemeses":
+            checks = [pool.submit(check_nemesis, program, name) for name in nemeses(program)]
+        else:
+            checks = [pool.submit(check_violation, program, options) for options in VIOLATIONS]
     if failures := [str(check.exception()) for check in checks if check.exception()]:
         sys.exit("\n".join(failures))
-    print(f"the schema allows the results of {len(VIOLATIONS)} runs with violations, and of: {', '.join(names)}")
+    print(f"the schema allows the results of {len(checks)} runs")
 
 
 main()

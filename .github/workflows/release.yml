@@ -9,6 +9,14 @@ permissions:
   contents: read
 
 jobs:
+  tests:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@v6
+      - run: .ci/allow-sandbox
+      - run: .ci/run --all
+
   archive:
     strategy:
       fail-fast: false
@@ -51,7 +59,7 @@ jobs:
           if-no-files-found: error
 
   publish:
-    needs: archive
+    needs: [tests, archive]
     if: github.event_name == 'push'
     runs-on: ubuntu-latest
     permissions:
