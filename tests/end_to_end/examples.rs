@@ -1,6 +1,6 @@
 //! The examples that `init` writes.
 
-use super::{assert_exit, bad_input::refused, latest, results, run, stdout, whitewater};
+use super::{assert_exit, bad_input::refused, latest, results, run, run_once, schedule, stdout, whitewater};
 use serde_json::Value;
 use std::{
     collections::BTreeSet,
@@ -167,15 +167,19 @@ fn repeatable_read_of_postgres_is_snapshot_isolation_and_not_serializable() {
     let folder = crate::folder();
     let system = init_postgres(folder.path());
     let out = folder.path().join("runs");
+    // A kill at a fixed time would find no node while a busy machine is still recovering from the power failure.
+    let faults = r#"
+        { nemesis = "power", kind = "torn", target = "all", start = "2s", duration = "500ms" },
+        { nemesis = "kill", target = "all", when = "fault 1 is healed", start = "3s", duration = "100ms" },"#;
     // Write skew needs transactions that overlap, so the rate is that of the example.
-    let options = "--variant repeatable-read --nemesis kill,power --rate 500 --time-limit 15s --seed 5";
-    let test = format!("test --system {} {options}", system.display());
+    let options = "--variant repeatable-read --rate 500 --time-limit 3m --end-after-faults 3s --seed 5";
+    let test = format!("test --system {} {} {options}", system.display(), schedule(faults, folder.path()));
 
-    let output = run(&test, &out);
+    let output = run_once(&test, &out);
     assert_exit(&output, 0);
     assert!(stdout(&output).contains("snapshot-isolation"), "{}", stdout(&output));
 
-    let output = run(&format!("{test} --consistency serializable"), &out);
+    let output = run_once(&format!("{test} --consistency serializable"), &out);
     assert_exit(&output, 1);
     assert_eq!(results(&latest(&out))["checkers"]["transactions"]["verdict"], "invalid");
     assert!(stdout(&output).contains("G2-item violated"), "{}", stdout(&output));
