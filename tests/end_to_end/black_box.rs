@@ -1,28 +1,24 @@
 //! Tests the served disk and the general clock faults with the seeded bugs: only the clients can notice them here.
 
-use super::{latest, retry::run_until_found, run, stderr, stdout};
-use std::fs;
+use super::{assert_exit, latest, run, schedule, simulate, stderr, stdout};
 
 const POWER: &str = r#"
     { nemesis = "power", kind = "whole", target = "all", start = "1s", duration = "300ms" },
     { nemesis = "power", kind = "whole", target = "all", start = "2500ms", duration = "300ms" },
     { nemesis = "power", kind = "whole", target = "all", start = "4s", duration = "300ms" },"#;
 
-/// Demands that the correct node passes these faults, and that one of several runs with the bug does not.
+/// Demands that the correct node passes these faults in a real run, and that a simulation shows the bug.
 fn shows_only_the_bug(bug: &str, faults: &str, options: &str) {
     ends_only_with_the_bug(1, bug, faults, options);
 }
 
 fn ends_only_with_the_bug(exit_code: i32, bug: &str, faults: &str, options: &str) {
     let out = crate::folder();
-    let schedule = out.path().join("faults.toml");
-    fs::write(&schedule, format!("version = 1\nfaults = [{faults}]")).unwrap();
-    let test =
-        format!("test --system raft-black-box --nodes 3 --time-limit 5s --schedule {} {options}", schedule.display());
-    let output = run(&format!("{test} --seed 1"), out.path());
-    assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
+    let faults = schedule(faults, out.path());
+    let test = format!("test --system raft-black-box --nodes 3 --time-limit 5s --seed 1 {faults} {options}");
+    assert_exit(&run(&test, out.path()), 0);
     assert!(!latest(out.path()).join("nodes/n1/trace.jsonl").exists());
-    run_until_found(&format!("{test} --bug {bug}"), out.path(), exit_code, 20);
+    simulate(&format!("{test} --bug {bug}"), out.path(), exit_code);
 }
 
 #[test]

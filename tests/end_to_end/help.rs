@@ -1,6 +1,6 @@
 //! The help text, the completions of the shell, and the manual pages.
 
-use super::{stderr, stdout, whitewater};
+use super::{assert_exit, stderr, stdout, whitewater};
 use std::{
     fs,
     io::{BufRead, BufReader},
@@ -53,14 +53,21 @@ fn the_examples_in_the_help_work() {
         let mut shell = Command::new("sh");
         shell.args(["-c", &format!("exec \"$0\" {example}"), env!("CARGO_BIN_EXE_whitewater")]);
         shell.current_dir(&folder).env("HOME", folder.path()).stdout(Stdio::null()).stderr(Stdio::piped());
+        let progress = match command {
+            "test" | "search" | "test-all" => "seed ",
+            "bugs" => "1 of 10 ",
+            _ => {
+                // The history of the example has a violation.
+                assert_exit(&shell.output().unwrap(), if command == "check" { 1 } else { 0 });
+                continue;
+            }
+        };
+        // These take minutes. They have accepted their options when they report progress.
         let mut running = shell.spawn().unwrap();
-        // A command has accepted its options when it reports any progress.
-        let first = BufReader::new(running.stderr.take().unwrap()).lines().next().transpose().unwrap();
-        if first.is_some() {
-            running.kill().unwrap();
-        }
-        let is_done = matches!(running.wait().unwrap().code(), Some(0 | 1));
-        assert!(first.as_ref().map_or(is_done, |line| !line.starts_with("error")), "{example}: {first:?}");
+        let first = BufReader::new(running.stderr.take().unwrap()).lines().next().expect(example).unwrap();
+        running.kill().unwrap();
+        running.wait().unwrap();
+        assert!(first.starts_with(progress), "{example}: {first}");
     }
 }
 
