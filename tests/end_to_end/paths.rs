@@ -1,6 +1,6 @@
 //! The timeline of a replay, and what `explain` takes from it.
 
-use super::small_system::SmallSystem;
+use super::{assert_exit, small_system::SmallSystem, whitewater};
 use std::{fs, os::unix::fs::PermissionsExt, process::Command};
 
 /// n1 takes the writes, and passes them on to n2 in the form of `SEND`. Each node answers reads from its own log.
@@ -58,6 +58,8 @@ fn a_write_is_followed_to_the_link_that_drops_it_after_one_replay() {
     assert_has(&said, &["the write had not been seen at n2", "A replay without 1 other fault"]);
     let again = system.run("explain", 0);
     assert!(said.ends_with(&again) && !again.contains("pause"), "{again}");
+    let page = fs::read_to_string(system.folder().join("runs/latest/report.html")).expect("a page");
+    assert!(page.contains("··&lt;/table&gt;&lt;img"), "the page shows payloads as text");
 }
 
 #[test]
@@ -236,13 +238,14 @@ document.title = seen.join(' ');
 </script>"#;
 
 #[test]
-#[ignore = "needs a sandbox, Python and Chromium"]
+#[ignore = "needs Chromium"]
 fn in_a_browser_the_filter_works_and_payloads_stay_text() {
-    let system = with_lost_message("request", "request['of']");
-    system.run("explain --budget 20m", 0);
-    system.run("explain --follow <img --budget 20m", 0);
-    let page = fs::read_to_string(system.folder().join("runs/latest/report.html")).expect("a page");
-    let system = system.file("read.html", &page.replace("</body>", &format!("{READER}</body>")));
+    let folder = crate::folder();
+    let recorded = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/end_to_end/recorded/lost-message/.");
+    assert_exit(&Command::new("cp").args(["-r", recorded]).arg(folder.path()).output().expect("cp starts"), 0);
+    assert_exit(&whitewater().arg("report").arg(folder.path()).output().expect("the program starts"), 0);
+    let page = fs::read_to_string(folder.path().join("report.html")).expect("a page");
+    fs::write(folder.path().join("read.html"), page.replace("</body>", &format!("{READER}</body>"))).expect("a file");
     let mut browser = Command::new("chromium");
     browser.args([
         "--headless",
@@ -250,9 +253,9 @@ fn in_a_browser_the_filter_works_and_payloads_stay_text() {
         "--disable-background-networking",
         "--host-resolver-rules=MAP * ~NOTFOUND",
     ]);
-    browser.arg(format!("--user-data-dir={}", system.folder().join("profile").display()));
+    browser.arg(format!("--user-data-dir={}", folder.path().join("profile").display()));
     let output =
-        browser.arg("--dump-dom").arg(system.folder().join("read.html")).output().expect("Chromium is installed");
+        browser.arg("--dump-dom").arg(folder.path().join("read.html")).output().expect("Chromium is installed");
     let page = super::stdout(&output);
     let title = page.split_once("<title>").and_then(|(_, rest)| rest.split_once("</title>")).map(|(title, _)| title);
     assert_eq!(title, Some("0 2 0 1 4 0 true true"), "{}", super::stderr(&output));
