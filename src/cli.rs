@@ -2,7 +2,7 @@
 
 use clap::{Args, ValueEnum};
 use node::server::ByteSize;
-use plan::{TestOptions, config::Span};
+use plan::{Options, config::Span};
 use std::{fmt, path::PathBuf, str::FromStr};
 use whitewater_engine::nemesis::Targets;
 use whitewater_model::{checker::Budget, disk::FileSystem, exit::Exit, test::NetworkKind};
@@ -13,7 +13,7 @@ use whitewater_search::series::Slice;
 #[command(allow_negative_numbers = true)]
 pub struct TestCommandOptions {
     #[command(flatten)]
-    pub test: TestOptions,
+    pub test: Options,
     /// How to print the verdict
     #[arg(long, value_name = "FORMAT", default_value = "human")]
     pub format: Format,
@@ -98,7 +98,7 @@ pub struct FindingsOptions {
 #[command(allow_negative_numbers = true)]
 pub struct TestAllOptions {
     #[command(flatten)]
-    pub test: TestOptions,
+    pub test: Options,
     /// How to print the verdict
     #[arg(long, value_name = "FORMAT", default_value = "human")]
     pub format: Format,

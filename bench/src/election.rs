@@ -17,7 +17,11 @@ use tokio::{
     time::{sleep, timeout},
 };
 use whitewater_engine::cluster::Cluster;
-use whitewater_model::{seed, store::RunDir, test::Test};
+use whitewater_model::{
+    seed,
+    store::RunDir,
+    test::{RunSpec, Test},
+};
 use whitewater_systems::raft::RaftSystem;
 
 /// The time limit for the restarted cluster to agree on a leader and to catch up.
@@ -51,7 +55,7 @@ impl Electorate {
     /// # Errors
     /// If the cluster does not start.
     pub async fn start(test: &Test, run: &RunDir) -> Result<Electorate, BenchError> {
-        let cluster = Cluster::start_direct(Arc::new(RaftSystem), test, run).await?;
+        let cluster = Cluster::start_direct(Arc::new(RaftSystem), &RunSpec::new(test.clone()), run).await?;
         let heartbeat = Duration::from_millis(test.heartbeat_ms);
         Ok(Electorate { cluster, heartbeat, random: seed::rng(test.seed, "bench/election") })
     }

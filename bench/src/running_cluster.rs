@@ -10,7 +10,11 @@ use std::{
 };
 use tokio::{task::JoinSet, time::sleep};
 use whitewater_engine::{cluster::Cluster, net::ProxyThread, system::System, world::sandbox::Served};
-use whitewater_model::{seed, store::RunDir, test::Test};
+use whitewater_model::{
+    seed,
+    store::RunDir,
+    test::{RunSpec, Test},
+};
 use whitewater_systems::{etcd::EtcdSystem, raft::RaftSystem};
 
 /// The number of clients that write all keys at the start.
@@ -101,6 +105,7 @@ impl RunningCluster {
         let mut value = vec![0; value_bytes];
         seed::rng(test.seed, "bench/value").fill_bytes(&mut value);
         let (system, mut proxies) = (target.system(), None);
+        let test = &RunSpec::new(test.clone());
         let cluster = match wiring {
             Wiring::Direct => Cluster::start_direct(system, test, run).await?,
             Wiring::Proxies => {

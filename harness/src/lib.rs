@@ -102,6 +102,7 @@ pub mod generator {
 pub mod nemesis {
     #[doc(hidden)]
     pub use crate::deprecated::nemesis::*;
+    pub use crate::released::nemesis::{for_schedule, is_suitable, plan_for, refusal, refusal_of_schedule, suitable};
     pub use whitewater_engine::nemesis::*;
 }
 
@@ -123,6 +124,7 @@ pub mod points {
 }
 
 pub mod runner {
+    pub use crate::released::runner::{Clients, run};
     pub use whitewater_engine::runner::*;
 }
 
@@ -174,6 +176,7 @@ pub mod store {
 }
 
 pub mod system {
+    pub use crate::released::{Profile, System};
     pub use whitewater_engine::system::*;
     pub use whitewater_systems::{described, etcd, maelstrom, nats, raft, redis_sentinel, zookeeper};
 }
@@ -198,7 +201,7 @@ pub mod words {
 }
 
 pub mod workload {
-    pub use whitewater_engine::workload::*;
+    pub use crate::released::Workload;
 }
 
 #[doc(hidden)]
@@ -209,3 +212,5 @@ pub mod world {
 pub use whitewater_model::{checker, history, seed, synthetic};
 #[doc(hidden)]
 pub use whitewater_model::{clock, disk, future, machine, memory, nearest, number, parallel, program};
+#[doc(hidden)]
+pub mod released;

@@ -7,10 +7,10 @@ use std::{
     os::unix::fs::PermissionsExt,
     path::{Path, PathBuf},
 };
-use whitewater_engine::system::{Profile, System};
+use whitewater_engine::system::System;
 use whitewater_model::{
     nearest,
-    test::{CommandKind, Commands, Test},
+    test::{CommandKind, Commands, RunSpec, Test},
 };
 
 /// The default of `--rate`. Each operation starts a program.
@@ -19,11 +19,12 @@ const HELPER: &str = "helper_";
 const COMMANDS_MAX: usize = 1000;
 
 /// Returns the commands in this folder, and in those of the system's roles. `draft` is any test of the system.
-pub(crate) fn read(folder: &Path, system: &dyn System, draft: &Test) -> Result<Commands, String> {
+pub(crate) fn read(folder: &Path, system: &dyn System, draft: &RunSpec) -> Result<Commands, String> {
     let refuse = |error: String| format!("--commands {}: {error}", folder.display());
     let mut commands = Commands { folder: real(folder), names: Vec::new() };
-    let mut test = Test { commands: Some(commands.clone()), ..draft.clone() };
-    test.adopt(Profile::of(system, &test).conventions);
+    let mut test = draft.with(|base| Test { commands: Some(commands.clone()), ..base });
+    let conventions = system.profile(&test).conventions;
+    test.adopt(conventions);
     // An interpreter may be in another root folder, or in a mount. Its lack then shows at the start of the command.
     let sees_machine = test.shown_paths().is_empty();
     let mut folders = vec![commands.folder.clone()];

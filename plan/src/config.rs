@@ -1,12 +1,8 @@
 //! The settings of a test. The command line overrides the configuration file, which overrides the defaults of
 //! the system's file, and then the built-in ones.
-//!
-//! [`TestOptions`] and [`harness::test::Test`] can get no new field, because other programs may name all their fields.
-//! "Add a setting" in `ARCHITECTURE.md` lists the types that can grow. A new option also needs an entry in
-//! `default.toml`, and `reproduce.rs` has to write it into the command that repeats a run.
 
 pub use crate::options::SpanRange;
-use crate::{TestOptions, promise, registry, toml_text};
+use crate::{Options, promise, registry, toml_text};
 use std::{collections::BTreeMap, path::Path, sync::LazyLock};
 use toml::{Table, Value};
 pub use whitewater_model::span::Span;
@@ -22,7 +18,7 @@ pub static DEFAULTS: LazyLock<BTreeMap<String, String>> = LazyLock::new(|| {
 });
 
 /// Returns the settings of these files, with the built-in defaults for the others. A later file overrides an earlier one.
-pub(crate) fn completed<'a>(files: impl IntoIterator<Item = &'a Table>) -> Result<TestOptions, String> {
+pub(crate) fn completed<'a>(files: impl IntoIterator<Item = &'a Table>) -> Result<Options, String> {
     let mut all = built_in();
     for file in files {
         all.extend(file.contains_key("commands").then(|| ("workload".to_owned(), Commands::NAME.into())));
@@ -73,15 +69,15 @@ fn check_name(name: &str) -> Result<(), String> {
 /// If its name or a name in its value is unknown, or its value has a wrong type.
 pub(crate) fn check(name: &str, value: &Value) -> Result<(), String> {
     check_name(name)?;
-    let setting = typed(Table::from_iter([(name.to_owned(), value.clone())]))?;
+    let setting = typed(Table::from_iter([(name.to_owned(), value.clone())]))?.base;
     registry::WORKLOADS.find_all("workload", setting.workload.as_slice())?;
     setting.consistency.as_deref().map(promise::named).transpose()?;
     registry::nemeses().find_all("nemesis", &setting.nemesis.unwrap_or_default())?;
     registry::fault_kinds().find_all("kind of fault", &setting.skip_faults.unwrap_or_default()).map(drop)
 }
 
-fn typed(settings: Table) -> Result<TestOptions, String> {
-    settings.try_into().map_err(|error| error.to_string().trim_end().replace('\n', ", "))
+fn typed(settings: Table) -> Result<Options, String> {
+    Options::from_table(settings).map_err(|error| error.to_string().trim_end().replace('\n', ", "))
 }
 
 #[cfg(test)]
@@ -100,7 +96,7 @@ mod tests {
     #[test]
     fn a_name_needs_no_list_and_a_number_of_bytes_no_quotes() {
         let settings = parse("nemesis = \"kill, pause\"\nbug = [\"stale-read\"]\nsnapshot_bytes = 8192");
-        let settings = settings.and_then(typed).unwrap();
+        let settings = settings.and_then(typed).unwrap().base;
         assert_eq!(settings.nemesis.unwrap(), ["kill", "pause"]);
         assert_eq!(settings.bug.unwrap(), ["stale-read"]);
         assert_eq!(settings.snapshot_bytes, Some(ByteSize(8192)));

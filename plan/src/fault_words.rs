@@ -6,7 +6,7 @@ use whitewater_engine::{
     nemesis::{Aims, Family, PlannedFault, Targets, refusal, refusal_of_schedule},
     system::System,
 };
-use whitewater_model::{span::Span, test::Test};
+use whitewater_model::{span::Span, test::RunSpec};
 
 /// How long a fault lasts if its words do not say so.
 const DURATION: &str = "10s";
@@ -16,7 +16,7 @@ const DURATION: &str = "10s";
 ///
 /// # Errors
 /// If the words describe no fault that this cluster can have. The error is a sentence that names the nearest valid choice.
-pub fn parse(words: &str, random: u64, test: &Test, system: &dyn System) -> Result<PlannedFault, String> {
+pub fn parse(words: &str, random: u64, test: &RunSpec, system: &dyn System) -> Result<PlannedFault, String> {
     let mut words = words.split_whitespace();
     let nemesis = words.next().unwrap_or_default();
     let kinds = Family::find(nemesis).map(|family| family.kinds).unwrap_or_default();
@@ -59,10 +59,11 @@ mod tests {
         nemesis::{Aim, Target},
         net::grudge::Shape,
     };
+    use whitewater_model::test::Test;
     use whitewater_systems::raft::RaftSystem;
 
     fn read(words: &str) -> Result<PlannedFault, String> {
-        parse(words, 7, &Test { nodes: 5, ..Test::example() }, &RaftSystem)
+        parse(words, 7, &RunSpec::new(Test { nodes: 5, ..Test::example() }), &RaftSystem)
     }
 
     #[test]

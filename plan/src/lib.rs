@@ -43,7 +43,7 @@ pub mod toml_text;
 
 #[doc(hidden)]
 pub use matrix::matrix;
-pub use options::TestOptions;
+pub use options::{Options, TestOptions};
 pub use planner::{Planner, plan, test};
 #[doc(hidden)]
 pub use planning::{CONCURRENCY_MAX, PROGRAM_VERSION, host, program, with_baseline, within};

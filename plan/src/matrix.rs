@@ -1,12 +1,12 @@
 //! The matrix of tests: seeds × workloads × nemeses.
 
-use crate::{Planner, TestOptions, promise, registry};
+use crate::{Options, Planner, TestOptions, promise, registry};
 use whitewater_engine::{
     nemesis::{Family, suitable},
     runner::offered,
     system::System,
 };
-use whitewater_model::test::Test;
+use whitewater_model::test::RunSpec;
 use whitewater_search::series::Proposal;
 
 /// Returns all tests, at least one. All workloads and nemeses are tested with one seed before the
@@ -14,9 +14,9 @@ use whitewater_search::series::Proposal;
 ///
 /// # Errors
 /// If an option is invalid. The error is a sentence that names the option and the nearest valid choice.
-pub fn matrix(options: &TestOptions, times: u32) -> Result<Vec<Proposal>, String> {
-    let planner = Planner::new(&TestOptions { workload: None, nemesis: None, ..options.clone() })?;
-    let any = planner.test(&TestOptions { workload: any_workload(options), ..TestOptions::default() })?;
+pub fn matrix(options: &Options, times: u32) -> Result<Vec<Proposal>, String> {
+    let planner = Planner::new(&options.with(|base| TestOptions { workload: None, nemesis: None, ..base }))?;
+    let any = planner.test(&Options::new(TestOptions { workload: any_workload(options), ..TestOptions::default() }))?;
     // Without a choice, everything is tested that the system can have.
     let workloads = match &options.workload {
         Some(names) => names.split(',').map(str::to_owned).collect(),
@@ -32,12 +32,12 @@ pub fn matrix(options: &TestOptions, times: u32) -> Result<Vec<Proposal>, String
     for seed in (0..u64::from(times)).map(|number| any.seed.wrapping_add(number)) {
         for workload in &workloads {
             for nemesis in &nemeses {
-                let (test, faults) = planner.plan(&TestOptions {
+                let (test, faults) = planner.plan(&Options::new(TestOptions {
                     seed: Some(seed),
                     workload: Some(workload.clone()),
                     nemesis: nemesis.as_ref().map(|names| names.split('+').map(str::to_owned).collect()),
                     ..TestOptions::default()
-                })?;
+                }))?;
                 promise::workload(&test).map(|workload| offered(workload, &*planner.system)).transpose()?;
                 let nemesis = nemesis.clone().unwrap_or_else(|| "schedule".to_owned());
                 cells.push(Proposal { label: format!("{nemesis}, {}", test.workload), nemesis, test, faults });
@@ -48,7 +48,7 @@ pub fn matrix(options: &TestOptions, times: u32) -> Result<Vec<Proposal>, String
 }
 
 /// Returns a workload of the matrix, or `None` for the default one. A promise may not fit the default.
-fn any_workload(options: &TestOptions) -> Option<String> {
+fn any_workload(options: &Options) -> Option<String> {
     let named = options.workload.as_deref().and_then(|names| names.split(',').next());
     let fits = |name: &&str| options.consistency.as_ref().is_some_and(|promise| promise::chosen(name, promise).is_ok());
     named.or(registry::WORKLOADS.iter().map(|(name, _)| name).find(fits)).map(str::to_owned)
@@ -57,7 +57,7 @@ fn any_workload(options: &TestOptions) -> Option<String> {
 /// Returns the names of all workloads for which the system has the operations.
 fn workloads_of(system: &dyn System) -> Vec<String> {
     let is_offered = |name: &&str| {
-        registry::workload(name, &Test::example()).is_some_and(|workload| offered(workload, system).is_ok())
+        registry::workload(name, &RunSpec::example()).is_some_and(|workload| offered(workload, system).is_ok())
     };
     registry::WORKLOADS.iter().map(|(name, _)| name).filter(is_offered).map(str::to_owned).collect()
 }
@@ -95,8 +95,8 @@ mod tests {
     use whitewater_search::series::Slice;
 
     fn slice(options: &str, times: u32, slice: &str) -> Result<Vec<(String, String, u64)>, String> {
-        let cells = slice.parse::<Slice>()?.select(matrix(&TestOptions::parse(options)?, times)?)?;
-        Ok(cells.into_iter().map(|cell| (cell.test.workload, cell.nemesis, cell.test.seed)).collect())
+        let cells = slice.parse::<Slice>()?.select(matrix(&Options::parse(options)?, times)?)?;
+        Ok(cells.into_iter().map(|cell| (cell.test.workload.clone(), cell.nemesis, cell.test.seed)).collect())
     }
 
     fn tests(options: &str) -> Result<Vec<(String, String, u64)>, String> {

@@ -5,11 +5,10 @@ use std::{
     env,
     path::{Path, PathBuf},
 };
-use whitewater_engine::system::Profile;
 use whitewater_model::{
     shell::quote,
     store::{RunDir, read_text},
-    test::{SystemFile, Test},
+    test::{RunSpec, SystemFile, Test},
 };
 
 impl Recorded {
@@ -44,7 +43,7 @@ impl Recorded {
 
 /// Looks for those commands and programs of a built-in system that are not at their old paths. Returns a sentence with the
 /// paths to use, if the test has any.
-fn find_missing(test: &mut Test, places: &[PathBuf]) -> Option<String> {
+fn find_missing(test: &mut RunSpec, places: &[PathBuf]) -> Option<String> {
     let commands = test.commands.as_ref().map(|commands| commands.folder.clone());
     let mut used = Vec::new();
     test.change_paths(|path| {
@@ -58,7 +57,7 @@ fn find_missing(test: &mut Test, places: &[PathBuf]) -> Option<String> {
 }
 
 /// Gives a test the path of its system file in another checkout. The other paths follow if their files exist there.
-pub(crate) fn move_project(test: &mut Test, system: &Path) {
+pub(crate) fn move_project(test: &mut RunSpec, system: &Path) {
     let Some(earlier) = test.system_file.as_ref().map(|file| file.path.clone()) else { return };
     test.change_paths(|path| {
         let common = earlier.ancestors().zip(system.ancestors()).skip(1).find(|(old, _)| path.starts_with(old));
@@ -99,7 +98,7 @@ fn at_hand(earlier: &SystemFile, places: &[PathBuf]) -> Result<PathBuf, String> 
 }
 
 /// Reads the file of `--system`, which may also name its folder.
-fn named_file(named: &Path, earlier: &SystemFile, test: &Test) -> Result<SystemFile, String> {
+fn named_file(named: &Path, earlier: &SystemFile, test: &RunSpec) -> Result<SystemFile, String> {
     let refuse = |why: String| format!("--system {}: {why}", named.display());
     let mut path = system_file::absolute(named);
     if path.is_dir() {
@@ -113,8 +112,8 @@ fn named_file(named: &Path, earlier: &SystemFile, test: &Test) -> Result<SystemF
     let variants = Vec::from_iter(SystemDefaults::of(Some(&file)).map_err(refuse)?.variants());
     let has_variant = test.variant.as_ref().map_or(variants.is_empty(), |name| variants.contains(name));
     let nodes = |file: &SystemFile| {
-        let test = Test { system_file: Some(file.clone()), ..test.clone() };
-        system_file::system(&test).map(|system| (system.roles(), Profile::of(&*system, &test).conventions))
+        let test = test.with(|base| Test { system_file: Some(file.clone()), ..base });
+        system_file::system(&test).map(|system| (system.spec().roles.clone(), system.profile(&test).conventions))
     };
     if !has_variant || nodes(&file).map_err(refuse)? != nodes(earlier)? {
         return Err(refuse(
@@ -172,16 +171,16 @@ mod tests {
         let top = tempfile::tempdir().expect("a folder");
         create(&top.path().join("tests/commands/first_run"), "");
         create(&top.path().join("bin/server"), "");
-        let mut test = Test {
+        let mut test = RunSpec::new(Test {
             system_file: Some(SystemFile { path: "/ci/job/tests/system.toml".into(), text: String::new() }),
             commands: Some(Commands { folder: "/ci/job/tests/commands".into(), names: Vec::new() }),
             ..Test::example()
-        };
+        });
         test.binaries.insert("server".to_owned(), "/ci/job/bin/server".into());
         test.binaries.insert("installed".to_owned(), "/usr/bin/installed".into());
         move_project(&mut test, &top.path().join("tests/system.toml"));
         assert_eq!(test.project(), Some(&*top.path().join("tests")));
-        assert_eq!(test.commands.map(|it| it.folder), Some(top.path().join("tests/commands")));
+        assert_eq!(test.commands.clone().map(|it| it.folder), Some(top.path().join("tests/commands")));
         assert_eq!(test.binaries["server"], top.path().join("bin/server"));
         assert_eq!(test.binaries["installed"], Path::new("/usr/bin/installed"));
     }

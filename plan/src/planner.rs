@@ -1,7 +1,7 @@
 //! Reads all files that a test depends on once, and then plans any number of tests from them.
 
 use crate::{
-    TestOptions, commands, config, planning::validated, reproduce, schedule::ScheduleFile,
+    Options, TestOptions, commands, config, planning::validated, reproduce, schedule::ScheduleFile,
     system_defaults::SystemDefaults, system_file,
 };
 use std::{
@@ -15,10 +15,11 @@ use whitewater_engine::{
 };
 use whitewater_model::{
     shell::quote,
-    test::{Commands, SystemFile, Test},
+    test::{Commands, RunSpec, SystemFile},
 };
 
 /// The settings that the user has chosen, and their system.
+#[derive(Clone)]
 pub struct Planner {
     pub system: Arc<dyn System>,
     pub defaults: SystemDefaults,
@@ -27,13 +28,13 @@ pub struct Planner {
     pub(crate) system_file: Option<SystemFile>,
     schedule: Option<ScheduleFile>,
     /// The complete settings of each variant, and of the system without one.
-    settings: BTreeMap<Option<String>, TestOptions>,
+    settings: BTreeMap<Option<String>, Options>,
 }
 
 impl Planner {
     /// # Errors
     /// If a file is invalid. The error is a sentence that names the file, its line and the nearest valid choice.
-    pub fn new(options: &TestOptions) -> Result<Planner, String> {
+    pub fn new(options: &Options) -> Result<Planner, String> {
         let mut options = options.clone();
         if options.commands.is_some() {
             let named = options.workload.get_or_insert_with(|| Commands::NAME.to_owned());
@@ -58,7 +59,7 @@ impl Planner {
             of_user.extend(config::read(path).map_err(|error| format!("--config {}: {error}", path.display()))?);
         }
         chosen.extend(of_user.keys().cloned());
-        let named = options.clone().or(&config::completed([&of_user])?).system.unwrap_or_default();
+        let named = options.clone().or(&config::completed([&of_user])?).base.system.unwrap_or_default();
         let (system, system_file) = system_file::chosen(&named)?;
         let defaults = SystemDefaults::of(system_file.as_ref())?;
         let of_variant = |variant: Option<String>| {
@@ -70,7 +71,7 @@ impl Planner {
     }
 
     /// Returns the settings that hold unless a variant changes them.
-    pub fn settings(&self) -> &TestOptions {
+    pub fn settings(&self) -> &Options {
         &self.settings[&None]
     }
 
@@ -78,17 +79,18 @@ impl Planner {
     ///
     /// # Errors
     /// If a setting is invalid. The error is a sentence that names the option and the nearest valid choice.
-    pub fn test(&self, changes: &TestOptions) -> Result<Test, String> {
+    pub fn test(&self, changes: &Options) -> Result<RunSpec, String> {
         let seed = changes.seed.or(self.settings().seed).unwrap_or_else(random_seed);
         let variant = self.defaults.variant(changes.variant.as_deref().or(self.settings().variant.as_deref()), seed)?;
-        let settings = TestOptions { seed: Some(seed), variant: variant.clone(), ..changes.clone() };
+        let settings = changes.with(|base| TestOptions { seed: Some(seed), variant: variant.clone(), ..base });
         let mut settings = settings.or(&self.settings[&variant]);
         if settings.workload.as_deref() == Some(Commands::NAME) {
             // A rate that a search has drawn suits requests, and not programs. It chooses a lower one for an application.
             let is_chosen =
                 self.chosen.iter().any(|name| name == "rate") || self.defaults.has(variant.as_deref(), "rate");
-            let lower =
-                settings.rate.filter(|rate| (1.0..commands::RATE).contains(rate) && self.system.is_application());
+            let lower = settings
+                .rate
+                .filter(|rate| (1.0..commands::RATE).contains(rate) && self.system.spec().is_application());
             settings.rate = if is_chosen { self.settings[&variant].rate } else { lower.or(Some(commands::RATE)) };
         }
         let mut test = validated(settings, &*self.system, self.system_file.clone())?;
@@ -100,7 +102,7 @@ impl Planner {
     ///
     /// # Errors
     /// As for [`Planner::test`], and if the schedule does not fit the test.
-    pub fn plan(&self, changes: &TestOptions) -> Result<(Test, Vec<PlannedFault>), String> {
+    pub fn plan(&self, changes: &Options) -> Result<(RunSpec, Vec<PlannedFault>), String> {
         let mut test = self.test(changes)?;
         let Some(schedule) = &self.schedule else {
             return drawn(&*self.system, &test).map(|faults| (test, faults));
@@ -116,7 +118,7 @@ impl Planner {
         Ok((test, faults))
     }
 
-    fn command(&self, test: &Test, faults: &str) -> String {
+    fn command(&self, test: &RunSpec, faults: &str) -> String {
         let of_schedule = |name: &str| self.schedule.as_ref().is_some_and(|file| file.settings.contains_key(name));
         reproduce::command(test, faults, |name| of_schedule(name) || self.defaults.has(test.variant.as_deref(), name))
     }
@@ -126,19 +128,19 @@ impl Planner {
 ///
 /// # Errors
 /// See [`Planner::new`] and [`Planner::test`].
-pub fn test(options: &TestOptions) -> Result<Test, String> {
-    Planner::new(options)?.test(&TestOptions::default())
+pub fn test(options: &Options) -> Result<RunSpec, String> {
+    Planner::new(options)?.test(&Options::default())
 }
 
 /// Returns that test with its faults.
 ///
 /// # Errors
 /// See [`Planner::new`] and [`Planner::plan`].
-pub fn plan(options: &TestOptions) -> Result<(Test, Vec<PlannedFault>), String> {
-    Planner::new(options)?.plan(&TestOptions::default())
+pub fn plan(options: &Options) -> Result<(RunSpec, Vec<PlannedFault>), String> {
+    Planner::new(options)?.plan(&Options::default())
 }
 
-fn drawn(system: &dyn System, test: &Test) -> Result<Vec<PlannedFault>, String> {
+fn drawn(system: &dyn System, test: &RunSpec) -> Result<Vec<PlannedFault>, String> {
     let faults = nemesis::plan_for(system, test);
     if let Some(fault) = faults.iter().find(|fault| test.skips(fault.kind.name)) {
         return Err(format!("--skip-faults leaves no fault of nemesis {}", fault.kind.family().name));
@@ -165,9 +167,10 @@ mod tests {
     use super::*;
     use std::{collections::BTreeSet, path::Path};
     use toml::Table;
+    use whitewater_model::test::Test;
 
-    fn options(words: &str) -> TestOptions {
-        TestOptions::parse(words).expect("options of test")
+    fn options(words: &str) -> Options {
+        Options::parse(words).expect("options of test")
     }
 
     fn system_with_defaults(folder: &Path) -> String {
@@ -187,7 +190,8 @@ mod tests {
         let system = system_with_defaults(folder.path());
         let planned = |more: &str| test(&options(&format!("--system {system} {more}")));
         let drawn = (0..20).map(|seed| planned(&format!("--seed {seed}")).expect("a plan"));
-        let drawn: BTreeSet<_> = drawn.map(|test| (test.variant.expect("a variant"), test.concurrency)).collect();
+        let drawn: BTreeSet<_> =
+            drawn.map(|test| (test.variant.clone().expect("a variant"), test.concurrency)).collect();
         assert_eq!(drawn, [("large".to_owned(), 3), ("small".to_owned(), 2)].into());
         let named = planned("--variant large --concurrency 4").expect("a plan");
         assert_eq!((named.nodes, named.rate, named.concurrency), (5, Some(8.0), 4));
@@ -231,7 +235,7 @@ mod tests {
             let first = test(&given).expect("a plan");
             let (_, words) = first.reproduce.split_once(" test ").expect("a command");
             let second = test(&options(words)).expect("a plan");
-            assert_eq!(Test { out: first.out.clone(), ..second }, first);
+            assert_eq!(second.with(|base| Test { out: first.out.clone(), ..base }), first);
         }
     }
 

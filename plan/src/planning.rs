@@ -1,7 +1,7 @@
 //! Checks the settings of a test against each other and against its system.
 
 use crate::{
-    TestOptions, commands,
+    Options, TestOptions, commands,
     config::{Span, SpanRange},
     promise, registry,
     system_file::{self, absolute},
@@ -16,12 +16,12 @@ use std::{
 use whitewater_engine::{
     nemesis::{self, FAMILIES, Family, Need, suitable, swarm},
     runner::{offered, with_long_values},
-    system::{Profile, System},
+    system::System,
 };
 use whitewater_model::{
     nearest,
     span::TIME_LIMIT_MAX,
-    test::{ANY_READS, Commands, NetworkKind, STALE_READS, StartTime, SystemFile, Test, User},
+    test::{ANY_READS, Commands, NetworkKind, RunSpec, STALE_READS, StartTime, SystemFile, Test, User},
 };
 
 /// The greatest number of nodes. There is a proxy for every directed link, so more nodes would overload a machine.
@@ -32,10 +32,11 @@ const SIMULATED_RATE: f64 = 1500.0;
 
 /// Returns the test with these settings, which are complete. It lacks only the command that repeats it.
 pub(crate) fn validated(
-    settings: TestOptions,
+    options: Options,
     system: &dyn System,
     system_file: Option<SystemFile>,
-) -> Result<Test, String> {
+) -> Result<RunSpec, String> {
+    let Options { base: settings } = options;
     let seed = settings.seed.expect(BUILT_IN);
     let election_timeout = settings.election_timeout.expect(BUILT_IN);
     let SpanRange(election_min, election_max) = election_timeout;
@@ -60,9 +61,9 @@ pub(crate) fn validated(
         read_mode(&reads).map_err(|error| format!("--reads {error}, {ANY_READS}, {STALE_READS}"))?;
     }
     // The time of a system may depend on the election timeout.
-    let draft =
-        Test { election_timeout_ms_max: election_max.as_millis() as u64, ..system_file::draft(system, system_file) };
-    let profile = Profile::of(system, &draft);
+    let draft = system_file::draft(system, system_file)
+        .with(|base| Test { election_timeout_ms_max: election_max.as_millis() as u64, ..base });
+    let profile = system.profile(&draft);
     let fail_over = (!profile.has_fixed_times).then_some(profile.fail_over);
     let times = Times::of(&settings, fail_over);
     let bugs = registry::bugs().find_all("bug", &settings.bug.expect(BUILT_IN))?;
@@ -70,7 +71,7 @@ pub(crate) fn validated(
         return Err(format!("--bug {bug}: only the system raft has bugs that can be switched on"));
     }
     if reads == STALE_READS && !profile.offers_stale_reads || reads == ANY_READS && !profile.offers_any_reads {
-        return Err(format!("--reads {reads}: the client of {} decides how it reads", system.name()));
+        return Err(format!("--reads {reads}: the client of {} decides how it reads", system.spec().name));
     }
     let rate = settings.rate.expect(BUILT_IN);
     if !rate.is_finite() || rate < 0.0 {
@@ -102,7 +103,7 @@ pub(crate) fn validated(
         (false, _) if !profile.has_client => {
             return Err(format!(
                 "the file of {} has neither [client] nor [http], so a test needs --commands",
-                system.name()
+                system.spec().name
             ));
         }
         (false, _) => None,
@@ -113,12 +114,12 @@ pub(crate) fn validated(
         (true, Some(folder)) => Some(commands::read(&folder, system, &draft)?),
     };
     let network = settings.network.or(profile.network).or(commands.as_ref().map(|_| NetworkKind::Sandbox));
-    let roles = system.roles();
+    let roles = system.spec().roles.clone();
     let other_nodes = roles.iter().filter_map(|role| role.count).fold(0, usize::saturating_add);
     if other_nodes >= NODES_MAX {
-        return Err(format!("the roles of {} have more than {NODES_MAX} nodes together", system.name()));
+        return Err(format!("the roles of {} have more than {NODES_MAX} nodes together", system.spec().name));
     }
-    let mut test = Test {
+    let base = Test {
         variant: settings.variant,
         roles,
         role: settings.role,
@@ -168,9 +169,11 @@ pub(crate) fn validated(
         program_version: PROGRAM_VERSION.to_owned(),
         reproduce: String::new(),
         host: host(),
-        ..draft
+        ..draft.base
     };
-    test.adopt(Profile::of(system, &test).conventions);
+    let mut test = RunSpec { base };
+    let conventions = system.profile(&test).conventions;
+    test.adopt(conventions);
     // The runner refuses a workload that the system lacks.
     if let Some(Ok(workload)) = promise::workload(&test).map(|workload| offered(workload, system)) {
         let workload = with_long_values(workload, test.value_bytes)?;
@@ -227,9 +230,9 @@ fn skipped_kinds(names: &[String]) -> Result<Vec<String>, String> {
 ///
 /// # Errors
 /// If the system has no such program. The error is a sentence that names the nearest one.
-pub fn with_baseline(test: &Test, baseline: &[String]) -> Result<TestOptions, String> {
+pub fn with_baseline(test: &RunSpec, baseline: &[String]) -> Result<Options, String> {
     let system = &*system_file::system(test)?;
-    let programs = system.program_names();
+    let programs = system.spec().program_names.clone();
     let only = programs.first().filter(|_| programs.len() == 1);
     let named = baseline.iter().map(|path| match only {
         Some(program) if !path.contains('=') => format!("{program}={path}"),
@@ -242,12 +245,12 @@ pub fn with_baseline(test: &Test, baseline: &[String]) -> Result<TestOptions, St
     let mut files = test.binaries.clone();
     files.extend(older);
     let files = files.iter().map(|(name, path)| format!("{name}={}", path.display()));
-    Ok(TestOptions { binary: Some(files.collect()), ..TestOptions::default() })
+    Ok(Options::new(TestOptions { binary: Some(files.collect()), ..TestOptions::default() }))
 }
 
 /// Returns the files that an option names as `NAME=PATH`, by the name of the program.
 fn binaries(option: &str, system: &dyn System, named: &[String]) -> Result<BTreeMap<String, PathBuf>, String> {
-    let (system, programs) = (system.name(), system.program_names());
+    let (system, programs) = (&system.spec().name, &system.spec().program_names);
     let binary = |named: &String| {
         let (name, path) = named
             .split_once('=')

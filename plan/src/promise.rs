@@ -1,6 +1,7 @@
 //! The promise by which a test or a history is judged: which promises fit which data, and their checkers.
 
 use crate::registry;
+use harness::released::released_workload;
 use serde_json::Value;
 use std::{sync::Arc, time::Duration};
 use whitewater_engine::workload::Workload;
@@ -12,7 +13,7 @@ use whitewater_model::{
         transactions::{Isolation, KeyType, models::Model},
     },
     nearest,
-    test::Test,
+    test::RunSpec,
 };
 use workloads::{AlsoChecked, Promised, WeakRwRegister};
 
@@ -142,21 +143,23 @@ pub fn chosen(workload: &str, name: &str) -> Result<String, String> {
 
 /// Returns the workload of a test, with the checkers of its promise. Returns `None` if either is unknown, or if they do
 /// not fit.
-pub fn workload(test: &Test) -> Option<Box<dyn Workload>> {
+pub fn workload(test: &RunSpec) -> Option<Box<dyn Workload>> {
     let workload = isolated(test)?;
     let promise = test.consistency.as_deref().and_then(|name| named(name).ok());
     let recovery = Duration::from_millis(test.recovery_ms);
     let data = Data::of_workload(&test.workload);
     let workload: Box<dyn Workload> =
         match data.and_then(|data| data.durability(promise, recovery, test.may_lose_commits)) {
-            Some(durability) => Box::new(AlsoChecked { workload, checker: Arc::new(durability) }),
+            Some(durability) => {
+                Box::new(AlsoChecked { workload: released_workload(workload), checker: Arc::new(durability) })
+            }
             None => workload,
         };
     Some(registry::adapted(workload, test))
 }
 
 /// The same, without the checker of durability.
-fn isolated(test: &Test) -> Option<Box<dyn Workload>> {
+fn isolated(test: &RunSpec) -> Option<Box<dyn Workload>> {
     let recovery = Duration::from_millis(test.recovery_ms);
     let workload = registry::workload(&test.workload, test)?;
     let Some(name) = &test.consistency else { return Some(workload) };
@@ -170,7 +173,7 @@ fn isolated(test: &Test) -> Option<Box<dyn Workload>> {
         Some(checker) if needs_last_values => {
             Box::new(WeakRwRegister { isolation: Arc::from(checker), cycles: WriteCycles { recovery } })
         }
-        Some(checker) => Box::new(Promised { workload, checker: Arc::from(checker) }),
+        Some(checker) => Box::new(Promised { workload: released_workload(workload), checker: Arc::from(checker) }),
         None => workload,
     })
 }
@@ -192,6 +195,7 @@ pub fn checker_of(model: &str, initial: Value, promise: Promise) -> Result<Box<d
 #[cfg(test)]
 mod tests {
     use super::*;
+    use whitewater_model::test::Test;
 
     fn promises_of(workload: &str) -> String {
         let names = Promise::all().filter_map(|promise| chosen(workload, promise.name()).ok());
@@ -221,7 +225,11 @@ mod tests {
     #[test]
     fn a_promise_replaces_the_checkers_even_without_cas() {
         let checkers = |consistency: &str| {
-            let test = Test { workload: "register".into(), consistency: Some(consistency.into()), ..Test::example() };
+            let test = RunSpec::new(Test {
+                workload: "register".into(),
+                consistency: Some(consistency.into()),
+                ..Test::example()
+            });
             let workload = workload(&test).and_then(|workload| workload.without("cas")).expect("a workload");
             workload.checkers().iter().map(|checker| checker.name()).collect::<Vec<_>>()
         };
@@ -234,7 +242,8 @@ mod tests {
     fn a_run_demands_durability_under_each_level_of_isolation_and_a_recorded_history_does_not() {
         for name in ["append", "rw-register", "bank", "long-fork"] {
             for promise in promises_of(name).split(' ') {
-                let test = Test { workload: name.into(), consistency: Some(promise.into()), ..Test::example() };
+                let test =
+                    RunSpec::new(Test { workload: name.into(), consistency: Some(promise.into()), ..Test::example() });
                 let checkers = workload(&test).expect("a workload").checkers();
                 assert_eq!(checkers[1..].iter().map(|it| it.name()).collect::<Vec<_>>(), [Durability::NAME]);
             }

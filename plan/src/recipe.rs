@@ -1,13 +1,13 @@
 //! The recipes for finding the seeded bugs, from `bugs.toml`.
 
-use crate::{TestOptions, schedule};
+use crate::{Options, schedule};
 use serde::Deserialize;
 use serde_json::json;
 use std::path::Path;
 use whitewater_engine::nemesis::{PlannedFault, Targets};
 use whitewater_model::{
     shell::quote,
-    test::{NetworkKind, Test},
+    test::{NetworkKind, RunSpec},
 };
 
 const RECIPES: &str = include_str!("bugs.toml");
@@ -51,7 +51,7 @@ impl Recipe {
     ///
     /// # Errors
     /// If the recipe is invalid. The error is a sentence that describes the problem.
-    pub fn plan(&self, has_bug: bool, seed: u64, out: &Path) -> Result<(Test, Vec<PlannedFault>), String> {
+    pub fn plan(&self, has_bug: bool, seed: u64, out: &Path) -> Result<(RunSpec, Vec<PlannedFault>), String> {
         let mut options = self.test_options()?;
         options.seed = Some(seed);
         options.out = Some(out.to_owned());
@@ -84,7 +84,7 @@ impl Recipe {
 
     /// Returns the name of the workload.
     pub fn workload(&self) -> String {
-        self.test_options().ok().and_then(|options| options.workload).unwrap_or_else(|| REGISTER.to_owned())
+        self.test_options().ok().and_then(|options| options.base.workload).unwrap_or_else(|| REGISTER.to_owned())
     }
 
     /// Returns the options that say where the nodes run, each after a space, unless they have their defaults.
@@ -104,7 +104,7 @@ impl Recipe {
     fn faults_in_words(&self) -> String {
         let point = self.faults.iter().find_map(|fault| fault.get("point")?.as_str());
         match (self.faults.len(), point) {
-            (0, _) => self.test_options().ok().and_then(|options| options.nemesis).unwrap_or_default().join(","),
+            (0, _) => self.test_options().ok().and_then(|options| options.base.nemesis).unwrap_or_default().join(","),
             (1, None) => "a written schedule (1 fault)".to_owned(),
             (count, None) => format!("a written schedule ({count} faults)"),
             (count, Some(point)) => format!("a written schedule ({count} faults) with the crash point `{point}`"),
@@ -115,8 +115,8 @@ impl Recipe {
         json!({"version": 1, "faults": self.faults})
     }
 
-    fn test_options(&self) -> Result<TestOptions, String> {
-        TestOptions::parse(&self.options).map_err(|error| format!("the recipe for {}: {error}", self.bug))
+    fn test_options(&self) -> Result<Options, String> {
+        Options::parse(&self.options).map_err(|error| format!("the recipe for {}: {error}", self.bug))
     }
 }
 
@@ -145,7 +145,7 @@ mod tests {
                     [[faults]]\nnemesis = \"kill\"\ntarget = \"leader\"\nstart = \"1s\"\nduration = 0.5\n";
         let recipe: Recipe = toml::from_str(text).expect("a recipe");
         let (test, faults) = recipe.plan(true, 1, folder.path()).expect("a plan");
-        assert_eq!((test.nemesis, faults.len()), (vec!["kill".to_owned()], 1));
+        assert_eq!((test.nemesis.clone(), faults.len()), (vec!["kill".to_owned()], 1));
         recipe.save_schedule(folder.path()).expect("a file");
         let file = folder.path().join("vote-twice.toml");
         assert!(test.reproduce.contains(&format!("--schedule {}", file.display())), "{}", test.reproduce);

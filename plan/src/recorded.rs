@@ -12,7 +12,7 @@ use whitewater_engine::{
 use whitewater_model::{
     checker::Results,
     store::{RunDir, folder_of, missing, read_json, read_text},
-    test::{StartTime, Test},
+    test::{RunSpec, StartTime, Test},
 };
 
 /// A run, as read from its folder.
@@ -20,7 +20,7 @@ pub struct Recorded {
     /// The folder of the run, as an absolute path without symbolic links.
     pub folder: PathBuf,
     /// The test, adapted to this program and this machine.
-    pub test: Test,
+    pub test: RunSpec,
     /// The results, or `None` if the run ended before it was checked.
     results: Option<Results>,
 }
@@ -38,7 +38,7 @@ impl Recorded {
         let no_run = |why: &str| format!("{} is not the folder of a run: {why}", path.display());
         let folder = fs::canonicalize(&path).map_err(|error| no_run(&error.to_string()))?;
         let run = RunDir::new(folder.as_path());
-        let mut test: Test = read_json(&run.test()).map_err(|error| no_run(&error))?;
+        let mut test: RunSpec = read_json(&run.test()).map_err(|error| no_run(&error))?;
         if let Some(file) = &mut test.system_file {
             file.text = read_text(&run.system_file()).map_err(|error| no_run(&format!("system.toml: {error}")))?;
         }
@@ -76,10 +76,10 @@ impl Recorded {
     ///
     /// # Errors
     /// As for [`Recorded::plan`].
-    pub fn again(&self, targets: Targets) -> Result<(Test, Vec<PlannedFault>), String> {
-        let test = Test { replay_of: Some(self.folder.clone()), ..self.test.clone() };
+    pub fn again(&self, targets: Targets) -> Result<(RunSpec, Vec<PlannedFault>), String> {
+        let test = self.test.with(|base| Test { replay_of: Some(self.folder.clone()), ..base });
         match test.deterministic && targets == Targets::Recorded {
-            true => Record::read(&RunDir::new(self.folder.as_path()))?.test(&test),
+            true => Record::read(&RunDir::new(self.folder.as_path()))?.run_spec(&test),
             false => Ok((test, self.plan(targets)?)),
         }
     }

@@ -1,7 +1,7 @@
 //! The names of workloads, systems and other choices. A new workload or system needs a file of its own and an entry
 //! here. A new nemesis needs an entry in the harness's table of fault families.
 
-use crate::TestOptions;
+use crate::{Options, TestOptions};
 use node::{crash_point::CrashPoint, raft::Bug};
 use serde_json::Value;
 use std::{borrow::Cow, sync::Arc, time::Duration};
@@ -20,7 +20,7 @@ use whitewater_model::{
     },
     history::Fault,
     nearest,
-    test::Test,
+    test::RunSpec,
 };
 use whitewater_systems::{
     etcd::{EtcdSystem, EtcdWireSystem},
@@ -319,12 +319,15 @@ pub fn system(name: &str) -> Option<Arc<dyn System>> {
 }
 
 /// Returns the options with the system that `--black-box` chooses, if that is given.
-pub fn with_black_box(options: &TestOptions, is_given: bool) -> TestOptions {
-    TestOptions { system: is_given.then(|| "raft-black-box".to_owned()).or(options.system.clone()), ..options.clone() }
+pub fn with_black_box(options: &Options, is_given: bool) -> Options {
+    options.with(|base| TestOptions {
+        system: is_given.then(|| "raft-black-box".to_owned()).or(options.system.clone()),
+        ..base
+    })
 }
 
 /// Returns the workload with this name, with the times of a test.
-pub fn workload(name: &str, test: &Test) -> Option<Box<dyn Workload>> {
+pub fn workload(name: &str, test: &RunSpec) -> Option<Box<dyn Workload>> {
     let whole_recovery = Duration::from_millis(test.recovery_ms);
     // The nodes may differ for this long, from the first final read on.
     let recovery = whole_recovery.saturating_sub(test.wait());
@@ -360,19 +363,20 @@ pub fn workload(name: &str, test: &Test) -> Option<Box<dyn Workload>> {
 }
 
 /// Returns a workload with the requests that the settings of the test's system ask for.
-pub(crate) fn adapted(workload: Box<dyn Workload>, test: &Test) -> Box<dyn Workload> {
+pub(crate) fn adapted(workload: Box<dyn Workload>, test: &RunSpec) -> Box<dyn Workload> {
     workloads::AsMaelstrom::if_asked(workload, test)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use whitewater_model::test::Test;
 
     #[test]
     fn every_name_has_its_constructor() {
         let commands = Some(whitewater_model::test::Commands { folder: "/".into(), names: Vec::new() });
-        let test = Test { commands, ..Test::example() };
-        assert!(SYSTEMS.iter().all(|(name, _)| system(name).is_some_and(|system| system.name() == name)));
+        let test = RunSpec::new(Test { commands, ..Test::example() });
+        assert!(SYSTEMS.iter().all(|(name, _)| system(name).is_some_and(|system| system.spec().name == name)));
         assert!(
             WORKLOADS.iter().all(|(name, _)| workload(name, &test).is_some_and(|workload| workload.name() == name))
         );

@@ -11,7 +11,7 @@ use std::{collections::BTreeMap, path::PathBuf, time::Duration};
 use whitewater_engine::nemesis;
 use whitewater_model::{
     shell::quote,
-    test::{NetworkKind, Pacing, Test, User},
+    test::{NetworkKind, Pacing, RunSpec, User},
 };
 
 /// The settings that the command for repeating a test always contains, even at their defaults.
@@ -19,13 +19,13 @@ const ALWAYS: [&str; 3] = ["nodes", "concurrency", "rate"];
 
 /// Returns the command that repeats a test. It contains every setting that matters, including those from a
 /// configuration file.
-pub fn reproduce(test: &Test, faults: &str) -> String {
+pub fn reproduce(test: &RunSpec, faults: &str) -> String {
     let defaults = SystemDefaults::of(test.system_file.as_ref()).unwrap_or_default();
     command(test, faults, |name| defaults.has(test.variant.as_deref(), name))
 }
 
 /// Returns that command. A setting that is in a file is always written, because the built-in default does not apply.
-pub(crate) fn command(test: &Test, faults: &str, is_in_file: impl Fn(&str) -> bool) -> String {
+pub(crate) fn command(test: &RunSpec, faults: &str, is_in_file: impl Fn(&str) -> bool) -> String {
     let time = |ms| Span(Duration::from_millis(ms)).to_string();
     let [election_min, election_max] =
         [test.election_timeout_ms_min, test.election_timeout_ms_max].map(Duration::from_millis);
@@ -108,7 +108,7 @@ pub fn start_command() -> &'static str {
 }
 
 /// Returns the options that give the drawn faults of a test.
-pub(crate) fn nemeses(test: &Test) -> String {
+pub(crate) fn nemeses(test: &RunSpec) -> String {
     let nemesis = match test.nemesis.join(",") {
         _ if test.swarm => registry::SWARM.to_owned(),
         _ if nemesis::are_all(&test.nemesis) => registry::ALL.to_owned(),

@@ -1,7 +1,7 @@
 //! Reads schedules. A file that begins with `{` is JSON, any other is TOML.
 
 use crate::{
-    TestOptions,
+    Options,
     config::{self, Span},
     reproduce::reproduce,
     toml_text,
@@ -20,7 +20,7 @@ use whitewater_model::{
     nearest, seed,
     shell::from_here,
     store::read_text,
-    test::{StartTime, Test, User},
+    test::{RunSpec, StartTime, Test, User},
 };
 
 /// The table of a schedule that has settings for its test.
@@ -39,6 +39,7 @@ struct Repeat {
 }
 
 /// A schedule as read from its file.
+#[derive(Clone)]
 pub(crate) struct ScheduleFile {
     pub path: PathBuf,
     /// The settings for its test.
@@ -65,7 +66,7 @@ impl ScheduleFile {
     ///
     /// # Errors
     /// As for [`parse`]. The error begins with the path.
-    pub fn faults(&self, test: &Test, targets: Targets) -> Result<Vec<PlannedFault>, String> {
+    pub fn faults(&self, test: &RunSpec, targets: Targets) -> Result<Vec<PlannedFault>, String> {
         parse(self.value.clone(), test, targets).map_err(|error| format!("{}: {error}", self.path.display()))
     }
 }
@@ -74,12 +75,12 @@ impl ScheduleFile {
 ///
 /// # Errors
 /// If a setting cannot be written as TOML.
-pub fn with_settings(comment: &str, test: &Test, (round, rounds): (&Round, u32)) -> Result<String, String> {
+pub fn with_settings(comment: &str, test: &RunSpec, (round, rounds): (&Round, u32)) -> Result<String, String> {
     let command = reproduce(test, "--schedule -");
-    let mut options = TestOptions::parse(command.split_once(" test ").map_or("", |(_, options)| options))?;
+    let mut options = Options::parse(command.split_once(" test ").map_or("", |(_, options)| options))?;
     // The file is meant to be kept beside the system's own.
-    options.system = options.system.map(|system| from_here(Path::new(&system)).display().to_string());
-    options.commands = options.commands.map(|folder| from_here(&folder).to_owned());
+    options.system = options.system.take().map(|system| from_here(Path::new(&system)).display().to_string());
+    options.commands = options.commands.take().map(|folder| from_here(&folder).to_owned());
     // It is also meant to run next year, when new certificates would not be valid at today's start.
     options.start_time = options.start_time.filter(|time| *time != StartTime::usual());
     options.user = options.user.filter(|user| *user != User::usual());
@@ -99,7 +100,7 @@ pub fn with_settings(comment: &str, test: &Test, (round, rounds): (&Round, u32))
 ///
 /// # Errors
 /// If the schedule is invalid. The error is a sentence that names the fault and its field, and the nearest valid choice.
-pub fn parse(value: Value, test: &Test, targets: Targets) -> Result<Vec<PlannedFault>, String> {
+pub fn parse(value: Value, test: &RunSpec, targets: Targets) -> Result<Vec<PlannedFault>, String> {
     let repeat = value.get(REPEAT).map(|repeat| fields(repeat.clone(), &["rounds", "every"]).and_then(typed));
     let repeat: Option<Repeat> = repeat.transpose().map_err(|error| format!("`{REPEAT}`: {error}"))?;
     let schedule = schedule(value)?;
@@ -121,7 +122,7 @@ pub fn parse(value: Value, test: &Test, targets: Targets) -> Result<Vec<PlannedF
     // The seed decides all choices of a fault without `random`.
     let draw = |round| {
         let seed = seed::derive(test.seed, &format!("round/{round}"));
-        schedule.plan(&Test { seed, ..test.clone() }, targets)
+        schedule.plan(&test.with(|base| Test { seed, ..base }), targets)
     };
     let later: Vec<_> = (1..rounds).map(draw).collect::<Result<_, _>>()?;
     let mut plan = Round { faults, length }.followed_by(later);

@@ -1,7 +1,7 @@
 //! The tests and the files of a search. [`harness::search`] decides which tests it needs.
 
 use crate::{
-    CONCURRENCY_MAX, Planner, TestOptions,
+    CONCURRENCY_MAX, Options, Planner, TestOptions,
     config::{Span, SpanRange},
     moved::move_project,
     promise,
@@ -14,9 +14,11 @@ use whitewater_engine::{
     client::ReadConsistency,
     nemesis::{PlannedFault, Round, Targets},
     runner::offered,
-    system::Profile,
 };
-use whitewater_model::{store::read_text, test::Test};
+use whitewater_model::{
+    store::read_text,
+    test::{RunSpec, Test},
+};
 use whitewater_search::search::{self, Accepted, Finding, Settings, Space, Variants};
 
 /// The settings of a system's file that a search keeps. The system may not work with another number of nodes, or survive
@@ -28,7 +30,7 @@ const LIMITS: [&str; 7] =
 ///
 /// # Errors
 /// If an option is invalid, or fits no variant.
-pub fn variants(given: &TestOptions) -> Result<Variants, String> {
+pub fn variants(given: &Options) -> Result<Variants, String> {
     if given.schedule.is_some() {
         return Err("--schedule: a search draws its own faults; `test` runs a schedule".to_owned());
     }
@@ -59,7 +61,12 @@ impl VariantPlanner {
     fn space(self, seed: Option<u64>, named: Option<&str>) -> Result<Space, String> {
         let with = |workload: Option<&str>| {
             let workload = workload.map(str::to_owned);
-            self.planner.test(&TestOptions { workload, seed, variant: self.variant.clone(), ..TestOptions::default() })
+            self.planner.test(&Options::new(TestOptions {
+                workload,
+                seed,
+                variant: self.variant.clone(),
+                ..TestOptions::default()
+            }))
         };
         let workloads = registry::WORKLOADS;
         let all = || workloads.iter().map(|(name, _)| name);
@@ -71,7 +78,7 @@ impl VariantPlanner {
             let workload = promise::workload(&with(Some(name))?).ok_or("the workload has no constructor")?;
             offered(workload, &*system).map(|workload| workload.reads())
         };
-        let reads_anywhere = Profile::of(&*system, &usual).offers_any_reads;
+        let reads_anywhere = system.profile(&usual).offers_any_reads;
         let is_promised = |reads| reads == ReadConsistency::Leader || reads_anywhere;
         let is_fixed = !search::Planner::is_free(&self, "workload") || usual.commands.is_some();
         let workloads = match named.or(is_fixed.then_some(&usual.workload)) {
@@ -91,9 +98,9 @@ impl search::Planner for VariantPlanner {
         !is_limit && !chosen.iter().chain(defaults.set_by(self.variant.as_deref())).any(|name| name == setting)
     }
 
-    fn plan(&self, drawn: Settings) -> Result<(Test, Vec<PlannedFault>), String> {
+    fn plan(&self, drawn: Settings) -> Result<(RunSpec, Vec<PlannedFault>), String> {
         let time = Duration::from_millis;
-        let where_free = TestOptions {
+        let where_free = Options::new(TestOptions {
             nemesis_interval: drawn.nemesis_interval.map(Span),
             nodes: drawn.nodes,
             concurrency: drawn.clients.map(|clients| clients.min(CONCURRENCY_MAX)),
@@ -103,20 +110,20 @@ impl search::Planner for VariantPlanner {
             snapshot_bytes: drawn.snapshot_bytes.map(ByteSize),
             value_bytes: drawn.value_bytes.map(ByteSize),
             ..TestOptions::default()
-        };
+        });
         let has_faults = !drawn.nemeses.is_empty();
-        let changes = TestOptions {
+        let changes = where_free.only(|name| self.is_free(name)).with(|base| TestOptions {
             variant: self.variant.clone(),
             seed: Some(drawn.seed),
             workload: drawn.workload,
             nemesis: Some(if has_faults { drawn.nemeses } else { vec![registry::NONE.to_owned()] }),
             time_limit: drawn.time_limit.map(Span),
-            ..where_free.only(|name| self.is_free(name))
-        };
+            ..base
+        });
         if has_faults { self.planner.plan(&changes) } else { Ok((self.planner.test(&changes)?, Vec::new())) }
     }
 
-    fn recorded(&self, run: &Path) -> Result<(Test, Round), String> {
+    fn recorded(&self, run: &Path) -> Result<(RunSpec, Round), String> {
         let mut recorded = Recorded::read(run, None)?;
         // A search may be resumed in another checkout.
         if let Some(file) = &self.planner.system_file {
@@ -125,10 +132,10 @@ impl search::Planner for VariantPlanner {
         let (test, faults) =
             recorded.again(if recorded.test.deterministic { Targets::Recorded } else { Targets::Anew })?;
         let length = Duration::from_millis(test.time_limit_ms);
-        Ok((Test { replay_of: None, ..test }, Round { faults, length }))
+        Ok((test.with(|base| Test { replay_of: None, ..base }), Round { faults, length }))
     }
 
-    fn test_file(&self, comment: &str, test: &Test, rounds: (&Round, u32)) -> Result<String, String> {
+    fn test_file(&self, comment: &str, test: &RunSpec, rounds: (&Round, u32)) -> Result<String, String> {
         schedule::with_settings(comment, test, rounds)
     }
 

@@ -18,7 +18,7 @@ const VARIANT: &str = "variant";
 /// The time between two faults for nodes of Maelstrom that state no fail-over, for which a fault could wait.
 const NEMESIS_INTERVAL: &str = "10s";
 
-#[derive(Default, Deserialize)]
+#[derive(Clone, Default, Deserialize)]
 #[serde(default)]
 pub struct SystemDefaults {
     test: Table,
@@ -27,7 +27,7 @@ pub struct SystemDefaults {
     node: Table,
 }
 
-#[derive(Default, Deserialize)]
+#[derive(Clone, Default, Deserialize)]
 #[serde(default)]
 struct Variant {
     test: Table,

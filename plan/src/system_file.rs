@@ -9,7 +9,7 @@ use std::{
 use whitewater_engine::system::{Profile, System};
 use whitewater_model::{
     store::read_text,
-    test::{Maelstrom, RaftSettings, SystemFile, Test},
+    test::{Maelstrom, RaftSettings, RunSpec, SystemFile, Test},
 };
 use whitewater_systems::{
     described::{DescribedSystem, Description},
@@ -49,7 +49,7 @@ fn check_paths(file: &SystemFile) -> Result<(), String> {
 ///
 /// # Errors
 /// As for [`chosen`].
-pub fn system(test: &Test) -> Result<Arc<dyn System>, String> {
+pub fn system(test: &RunSpec) -> Result<Arc<dyn System>, String> {
     match &test.system_file {
         Some(file) => of_file(file),
         None => built_in(&test.system),
@@ -65,14 +65,14 @@ pub fn absolute(path: &Path) -> PathBuf {
 ///
 /// # Errors
 /// As for [`chosen`].
-pub fn profile(test: &Test) -> Result<Profile, String> {
-    Ok(Profile::of(&*system(test)?, test))
+pub fn profile(test: &RunSpec) -> Result<Profile, String> {
+    Ok(system(test)?.profile(test))
 }
 
 /// Returns an example of a test, with the fields that describe this system.
-pub(crate) fn draft(system: &dyn System, system_file: Option<SystemFile>) -> Test {
-    let maelstrom = system.maelstrom().cloned().map(Box::new);
-    Test { system: system.name().to_owned(), system_file, maelstrom, ..Test::example() }
+pub(crate) fn draft(system: &dyn System, system_file: Option<SystemFile>) -> RunSpec {
+    let maelstrom = system.spec().maelstrom.clone().map(Box::new);
+    RunSpec::new(Test { system: system.spec().name.clone(), system_file, maelstrom, ..Test::example() })
 }
 
 fn built_in(name: &str) -> Result<Arc<dyn System>, String> {
@@ -125,6 +125,7 @@ fn parse(file: &SystemFile) -> Result<Constructor, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use whitewater_model::test::NetworkKind;
 
     const NODE: &str = "[node]\ncommand = [\"./mykv\", \"{host}\"]\nready = \"tcp:7000\"\n";
     const CLIENT: &str = "[client]\ncommand = [\"./client\"]\noperations = [\"read\", \"write\"]\n";
@@ -136,8 +137,9 @@ mod tests {
     #[test]
     fn a_system_is_named_after_its_file() {
         let system = read(&format!("{NODE}{CLIENT}")).expect("a system");
-        assert_eq!(system.name(), "mykv");
-        assert!(system.needs_sandbox() && !system.names_leader());
+        assert_eq!(system.spec().name, "mykv");
+        assert!(Profile::flags_of(&*system).network == Some(NetworkKind::Sandbox));
+        assert!(!Profile::flags_of(&*system).names_leader);
     }
 
     #[test]
@@ -204,6 +206,9 @@ mod tests {
         read(blocks[0]).map(drop).expect("the smallest file");
         let whole = blocks[1..].concat().replace("[node]\n", "[node]\nleader = [\"a\"]\n") + CLIENT;
         let system = read(&whole).expect("all other blocks together");
-        assert_eq!((system.roles().len(), system.actions().len(), system.membership().is_some()), (3, 3, true));
+        assert_eq!(
+            (system.spec().roles.len(), system.spec().actions.len(), system.capabilities().membership.is_some()),
+            (3, 3, true)
+        );
     }
 }

@@ -10,7 +10,7 @@ use whitewater_model::{
     checker::Results,
     exit::Exit,
     store::{RunDir, read_json},
-    test::Test,
+    test::RunSpec,
 };
 
 /// The settings that may differ between runs of the same plan, and whose changes are not worth a remark.
@@ -25,7 +25,7 @@ const RUNS_MAX: usize = 500;
 pub struct Previous {
     /// The name of its folder.
     pub name: String,
-    test: Test,
+    test: RunSpec,
     pub results: Results,
 }
 
@@ -49,7 +49,7 @@ impl Previous {
         names.sort_unstable();
         names.into_iter().rev().take(RUNS_MAX).find_map(|name| {
             let dir = RunDir::new(folder.join(&name));
-            let test: Test = read_json(&dir.test()).ok().filter(|test| self::plan(test) == plan)?;
+            let test: RunSpec = read_json(&dir.test()).ok().filter(|test| self::plan(test) == plan)?;
             let results: Results =
                 read_json(&dir.results()).ok().filter(|results: &Results| Exit::of(results) == Exit::Valid)?;
             Some(Previous { name: name.to_string_lossy().into_owned(), test, results })
@@ -57,7 +57,7 @@ impl Previous {
     }
 
     /// Returns the measurements of both runs, and the settings that differ.
-    pub fn changes(&self, test: &Test, results: &Results) -> Vec<Change> {
+    pub fn changes(&self, test: &RunSpec, results: &Results) -> Vec<Change> {
         let row = |what: &str, measure: &dyn Fn(&Results) -> String| Change {
             what: what.to_owned(),
             before: measure(&self.results),
@@ -99,7 +99,7 @@ impl Previous {
 }
 
 /// Returns the settings that runs of the same plan have in common. The nemeses of a swarm depend on the seed.
-fn plan(test: &Test) -> Map<String, Value> {
+fn plan(test: &RunSpec) -> Map<String, Value> {
     let mut fields = fields(test);
     fields.retain(|name, _| !FREE.contains(&name.as_str()) && !NOTED.contains(&name.as_str()));
     if test.swarm {
@@ -109,7 +109,7 @@ fn plan(test: &Test) -> Map<String, Value> {
 }
 
 /// Returns the settings of a test by their names.
-pub fn fields(test: &Test) -> Map<String, Value> {
+pub fn fields(test: &impl serde::Serialize) -> Map<String, Value> {
     match serde_json::to_value(test) {
         Ok(Value::Object(fields)) => fields,
         _ => Map::new(),

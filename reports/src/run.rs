@@ -15,7 +15,7 @@ use whitewater_model::{
     history::{Fault, Operation, event_number},
     memory::free_bytes,
     store::{Recorded, RunDir, read_history},
-    test::Test,
+    test::RunSpec,
 };
 
 /// A run, as read from its folder.
@@ -23,7 +23,7 @@ use whitewater_model::{
 pub struct Run {
     pub dir: RunDir,
     /// The plan, if it could be read.
-    pub test: Option<Test>,
+    pub test: Option<RunSpec>,
     /// The results, or `None` if the run ended before it was judged.
     pub results: Option<Results>,
     /// The operations of the clients, in the order of their invocations.
@@ -54,7 +54,7 @@ impl Run {
             return Err(ReportError::NoRun { path: dir.path().to_owned() });
         }
         let mut notes = Vec::new();
-        let test: Option<Test> = read_json(&dir.test(), &mut notes);
+        let test: Option<RunSpec> = read_json(&dir.test(), &mut notes);
         let results: Option<Results> = read_json(&dir.results(), &mut notes);
         let mut epoch = results.as_ref().map(|results| results.epoch).filter(|&epoch| epoch > 0);
         let faults = match &results {
@@ -108,7 +108,7 @@ impl Run {
     }
 
     pub fn is_one_machine(&self) -> bool {
-        self.test.as_ref().is_some_and(Test::is_one_machine)
+        self.test.as_ref().is_some_and(|test| test.is_one_machine())
     }
 
     /// Returns the time of the first violation, if it is known.
@@ -211,7 +211,7 @@ struct Scheduled {
 
 /// Returns the names of the nodes, from the plan or, if there is none, from the folders of the nodes. Spare nodes are
 /// included if they joined the cluster.
-fn node_names(dir: &RunDir, test: Option<&Test>) -> Vec<String> {
+fn node_names(dir: &RunDir, test: Option<&RunSpec>) -> Vec<String> {
     if let Some(test) = test {
         let joined = test
             .spare_names()

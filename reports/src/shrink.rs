@@ -17,7 +17,7 @@ use whitewater_model::{
     span::Span,
     statistics::Rate,
     store::{RunDir, save_json},
-    test::Test,
+    test::RunSpec,
 };
 use whitewater_search::shrink::{Ending, Shrinking, Shrunk, Symptom};
 
@@ -32,7 +32,7 @@ pub struct ShrinkResult {
     /// The file that contains the schedule.
     schedule_file: PathBuf,
     /// The test that causes the symptom with this schedule.
-    test: Test,
+    test: RunSpec,
     /// How often the schedule causes the symptom.
     rate: Estimate,
     /// How often the scenario at the start of the search caused it.
@@ -72,7 +72,7 @@ impl ShrinkResult {
         shrinking: &Shrinking,
         shrunk: Shrunk,
         (folder, run): (&Path, Option<&RunDir>),
-        reproduce: fn(&Test, &str) -> String,
+        reproduce: fn(&RunSpec, &str) -> String,
     ) -> ShrinkResult {
         let schedule_file = from_here(&folder.join("schedule.toml")).to_owned();
         let mut test = shrunk.scenario.test(&shrinking.test);

@@ -15,7 +15,7 @@ use crate::{
     exit::Exit,
     interrupt::{exit_of, is_interrupted, remember_violation},
 };
-use plan::{Planner, TestOptions};
+use plan::{Options, Planner, TestOptions};
 use reports::{
     compare::{Comparison, MeasuredRun, percent, read_runs},
     wrap::beside,
@@ -35,7 +35,7 @@ struct Pairs<'a> {
     planner: Planner,
     options: &'a BaselineOptions,
     /// The sides that run, each with its own settings.
-    sides: Vec<(usize, TestOptions)>,
+    sides: Vec<(usize, Options)>,
     seed: u64,
     /// The numbers of runs that were proposed, and of those that have ended.
     proposed: usize,
@@ -49,13 +49,13 @@ struct Pairs<'a> {
 pub fn run(options: &TestCommandOptions) -> Result<Exit, Failure> {
     let baseline = &options.comparison.baseline;
     let planner = Planner::new(&options.test).map_err(Failure::bad_input)?;
-    let (first, _) = planner.plan(&TestOptions::default()).map_err(Failure::bad_input)?;
+    let (first, _) = planner.plan(&Options::default()).map_err(Failure::bad_input)?;
     first.check_real_time().map_err(Failure::bad_input)?;
     let earlier = match baseline.as_slice() {
         [folder] if Path::new(folder).is_dir() => Some(read_runs(Path::new(folder)).map_err(Failure::bad_input)?),
         _ => None,
     };
-    let mut sides = vec![(NEW, TestOptions::default())];
+    let mut sides = vec![(NEW, Options::default())];
     if earlier.is_none() {
         sides.insert(0, (OLD, plan::with_baseline(&first, baseline).map_err(Failure::bad_input)?));
     }
@@ -95,7 +95,9 @@ impl Strategy for Pairs<'_> {
         }
         self.proposed += 1;
         let (side, test) = &self.sides[place];
-        let plan = self.planner.plan(&TestOptions { seed: Some(self.seed.wrapping_add(pair as u64)), ..test.clone() });
+        let plan = self
+            .planner
+            .plan(&test.with(|base| TestOptions { seed: Some(self.seed.wrapping_add(pair as u64)), ..base }));
         Ok(Some(Proposal::new(SIDES[*side], plan.map_err(Failure::bad_input)?)))
     }
 
@@ -113,7 +115,7 @@ impl Strategy for Pairs<'_> {
             return Err(refuse("it served no client within --time-limit"));
         }
         let performance = results.performance.clone().unwrap_or_default();
-        self.measured[side].push(MeasuredRun::new(proposal.test.clone(), results.stats.rate, &performance));
+        self.measured[side].push(MeasuredRun::new(proposal.test.base.clone(), results.stats.rate, &performance));
         Ok(())
     }
 }

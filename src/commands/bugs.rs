@@ -11,7 +11,7 @@ use crate::{
     interrupt::{exit_of, is_interrupted, remember_violation},
 };
 use plan::{
-    TestOptions,
+    Options, TestOptions,
     bugs::{self, Runs},
     registry,
 };
@@ -63,7 +63,7 @@ struct Row {
 /// Lets `search` look for each bug, and prints the table. Returns [`Exit::Nothing`] if a bug was not found.
 fn search_all(options: &BugsOptions, bugs: &[String]) -> Result<Exit, Failure> {
     let chosen = registry::with_black_box(
-        &TestOptions { system: options.system.clone(), ..TestOptions::default() },
+        &Options::new(TestOptions { system: options.system.clone(), ..TestOptions::default() }),
         options.black_box,
     );
     let needs_sandbox = plan::test(&chosen).map_err(Failure::bad_input)?.network == NetworkKind::Sandbox;
@@ -74,14 +74,14 @@ fn search_all(options: &BugsOptions, bugs: &[String]) -> Result<Exit, Failure> {
     let (out, mut rows) = (folder(&options.out, "bugs")?, Vec::new());
     for (bug, seed) in bugs.iter().zip((0..).map(|number: u64| options.seed.wrapping_add(number << 16))) {
         let blind = bugs::blind_options(bug).map_err(Failure::trouble)?;
-        let test = TestOptions {
+        let test = blind.with(|base| TestOptions {
             system: chosen.system.clone(),
             network: Some(network),
             deterministic: options.deterministic,
             seed: Some(seed),
             out: Some(out.join(bug)),
-            ..blind
-        };
+            ..base
+        });
         let &BugsOptions { budget, black_box, real, jobs, format, .. } = options;
         let (state, _) = search(&SearchOptions {
             budget,

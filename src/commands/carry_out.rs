@@ -32,7 +32,7 @@ use whitewater_model::{
     machine::Mend,
     shell::quote,
     store::{RunDir, new_folder},
-    test::{NetworkKind, Test},
+    test::{NetworkKind, RunSpec},
 };
 use whitewater_search::{
     control,
@@ -51,12 +51,12 @@ pub fn enter_network(network: NetworkKind) -> Result<(), Failure> {
 }
 
 /// As [`enter_network`], for a test. A deterministic one has its sandbox in its simulation.
-pub fn enter_world(test: &Test) -> Result<(), Failure> {
+pub fn enter_world(test: &RunSpec) -> Result<(), Failure> {
     if test.deterministic { Ok(()) } else { enter_network(test.network) }
 }
 
 /// Checks that the output folder is writable. So a wrong `--out` is reported as bad input before a cluster is started.
-pub fn writable(test: &Test) -> Result<(), Failure> {
+pub fn writable(test: &RunSpec) -> Result<(), Failure> {
     let refuse = |error: io::Error| Failure::bad_input(format!("--out {}: {}", test.out.display(), Mend(&error)));
     fs::create_dir_all(&test.out).map_err(refuse)?;
     let probe = test.out.join(format!(".writable-{}", std::process::id()));
@@ -100,7 +100,7 @@ impl Program {
 impl Host for Program {
     fn run(
         &self,
-        test: Test,
+        test: RunSpec,
         faults: Vec<PlannedFault>,
         interrupt: watch::Receiver<bool>,
     ) -> BoxFuture<'static, Ended> {
@@ -121,7 +121,7 @@ impl Host for Program {
 }
 
 async fn run_in_its_world(
-    test: Test,
+    test: RunSpec,
     faults: Vec<PlannedFault>,
     observer: Option<Arc<dyn Observer>>,
     interrupt: watch::Receiver<bool>,
@@ -129,13 +129,13 @@ async fn run_in_its_world(
     if !test.deterministic {
         return run_here(test, faults, observer, interrupt).await;
     }
-    let rules = system_file::system(&test).map(|system| system.log_rules()).unwrap_or_default();
+    let rules = system_file::system(&test).map(|system| system.spec().log_rules.clone()).unwrap_or_default();
     simulation::run_with_rules(test, &rules, &faults, observer.as_slice(), interrupt).await
 }
 
 /// Runs a test in this process.
 pub async fn run_here(
-    test: Test,
+    test: RunSpec,
     faults: Vec<PlannedFault>,
     observer: Option<Arc<dyn Observer>>,
     interrupt: watch::Receiver<bool>,

@@ -5,7 +5,7 @@ use super::{
     print,
 };
 use crate::{Failure, exit::Exit};
-use plan::{TestOptions, config::Span, promise, registry, system_file};
+use plan::{Options, TestOptions, config::Span, promise, registry, system_file};
 use std::{cell::Cell, fs, path::PathBuf};
 use whitewater_engine::system::missing;
 use whitewater_model::{machine::raise_open_files, store::RunDir};
@@ -44,8 +44,8 @@ pub fn run(options: &DoctorOptions) -> Result<Exit, Failure> {
 
 /// Tries what a test with the default settings and any fault needs of the machine.
 fn machine() -> Result<Exit, Failure> {
-    let options = TestOptions { nemesis: Some(vec![registry::ALL.to_owned()]), ..TestOptions::default() };
-    let checks = doctor::machine(&plan::test(&options).map_err(Failure::bad_input)?);
+    let options = Options::new(TestOptions { nemesis: Some(vec![registry::ALL.to_owned()]), ..TestOptions::default() });
+    let checks = doctor::machine(&plan::test(&options).map_err(Failure::bad_input)?.base);
     for (name, is_allowed) in &checks {
         match is_allowed {
             Ok(()) => print(&format!("ok       {name}")),
@@ -60,7 +60,7 @@ fn system(
 ) -> Result<Exit, Failure> {
     let (system, variant, out, nemesis) =
         (system.clone(), variant.clone(), out.clone(), vec![registry::NONE.to_owned()]);
-    let options = TestOptions {
+    let options = Options::new(TestOptions {
         system,
         variant,
         commands: commands.clone(),
@@ -70,10 +70,10 @@ fn system(
         out,
         nemesis: Some(nemesis),
         ..TestOptions::default()
-    };
+    });
     let test = plan::test(&options).map_err(Failure::bad_input)?;
     let system = system_file::system(&test).map_err(Failure::bad_input)?;
-    if let Some(missing) = missing(system.programs(), &test) {
+    if let Some(missing) = missing(system.spec().programs, &test) {
         return Err(Failure::bad_input(missing));
     }
     if !deterministic {

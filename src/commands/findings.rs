@@ -11,13 +11,13 @@ use crate::{
     exit::Exit,
     interrupt::{exit_of, is_interrupted},
 };
-use plan::{TestOptions, system_file};
+use plan::{Options, TestOptions, system_file};
 use serde::{Deserialize, Serialize};
 use std::path::Path;
 use whitewater_model::{
     nearest,
     statistics::Median,
-    test::{NetworkKind, Test},
+    test::{NetworkKind, RunSpec},
     words::markdown,
 };
 use whitewater_search::series::{Keep, Outcome, Proposal};
@@ -89,7 +89,7 @@ impl Row {
     fn of(case: Case, options: &FindingsOptions, out: &Path) -> Result<Row, Failure> {
         let seeds = (0..u64::from(options.times)).map(|number| options.seed.wrapping_add(number));
         let plans = seeds.map(|seed| {
-            let mut test = TestOptions { seed: Some(seed), ..TestOptions::parse(&case.options)? };
+            let mut test = Options::parse(&case.options)?.with(|base| TestOptions { seed: Some(seed), ..base });
             test.out = Some(out.to_owned());
             test.binary = Some(options.binary.clone()).filter(|binary| !binary.is_empty());
             plan::plan(&test).map(|plan| Proposal::new(&case.name, plan))
@@ -152,9 +152,9 @@ impl Row {
 }
 
 /// Returns the name of the system with the version of its last program, which is the server.
-fn name_and_version(test: &Test) -> Result<String, String> {
+fn name_and_version(test: &RunSpec) -> Result<String, String> {
     let system = system_file::system(test)?;
-    let version = system.programs().last().and_then(|program| program.version(test));
+    let version = system.spec().programs.last().and_then(|program| program.version(test));
     Ok(version.map_or_else(|| test.system.clone(), |version| format!("{} {version}", test.system)))
 }
 
@@ -172,7 +172,7 @@ mod tests {
     #[test]
     fn every_case_can_be_planned() {
         for case in cases() {
-            let options = TestOptions::parse(&case.options).expect("options of test");
+            let options = Options::parse(&case.options).expect("options of test");
             let (test, _) = plan::plan(&options).expect("a plan");
             let help =
                 crate::program::command().find_subcommand_mut("findings").expect("a command").render_help().to_string();

@@ -20,7 +20,7 @@ pub fn run(options: &PlanOptions) -> Result<Exit, Failure> {
         }
     };
     // All slices must have the same seed, even if it was random here.
-    let test = TestOptions { seed: Some(seed), ..options.tests.test.clone() };
+    let test = options.tests.test.with(|base| TestOptions { seed: Some(seed), ..base });
     let mut name = options
         .search
         .map_or("test-all".to_owned(), |budget| format!("search{}", option("budget", &budget.to_string())));

@@ -11,7 +11,7 @@ use crate::{
     interrupt::{exit_of, is_interrupted, remember_violation},
 };
 use clap::builder::PossibleValuesParser;
-use plan::{TestOptions, config::Span, registry};
+use plan::{Options, TestOptions, config::Span, registry};
 use serde::Serialize;
 use std::{
     collections::BTreeMap,
@@ -59,7 +59,7 @@ pub struct SearchOptions {
     #[arg(long, value_name = "K/N")]
     pub slice: Option<Slice>,
     #[command(flatten)]
-    pub test: TestOptions,
+    pub test: Options,
     /// How to print the verdict
     #[arg(long, value_name = "FORMAT", default_value = "human")]
     pub format: Format,
@@ -74,7 +74,7 @@ pub fn run(options: &SearchOptions) -> Result<Exit, Failure> {
 }
 
 /// Checks the options of a search that `plan` divides, and returns its seed.
-pub fn check(budget: Span, test: &TestOptions) -> Result<u64, Failure> {
+pub fn check(budget: Span, test: &Options) -> Result<u64, Failure> {
     let variants = plan::search::variants(test).map_err(Failure::bad_input)?;
     variants.check_budget("search", budget, false)?;
     Ok(variants.first().usual.seed)
@@ -87,7 +87,8 @@ pub fn search(options: &SearchOptions) -> Result<(State, PathBuf), Failure> {
     let usual = &variants.first().usual;
     let accepted =
         options.accept.as_deref().map(plan::search::read_accepted).transpose().map_err(Failure::bad_input)?;
-    if let Some(missing) = variants.spaces.iter().find_map(|space| missing(space.system.programs(), &space.usual)) {
+    if let Some(missing) = variants.spaces.iter().find_map(|space| missing(space.system.spec().programs, &space.usual))
+    {
         return Err(Failure::bad_input(missing));
     }
     let mut state = match &options.resume {
@@ -104,8 +105,9 @@ pub fn search(options: &SearchOptions) -> Result<(State, PathBuf), Failure> {
         return Err(Failure::bad_input("--real: a file of settings has `deterministic = true`".to_owned()));
     }
     let may_choose = !options.real && !usual.deterministic && options.budget.0 >= search::SIMULATING_MIN;
-    let simulated =
-        may_choose.then(|| plan::search::variants(&TestOptions { deterministic: true, ..given }).ok()).flatten();
+    let simulated = may_choose
+        .then(|| plan::search::variants(&given.with(|base| TestOptions { deterministic: true, ..base })).ok())
+        .flatten();
     // A simulation needs less of the machine than a sandbox does.
     let (variants, simulated) = match (enter_world(usual), &simulated) {
         (Err(_), Some(simulated)) => (simulated, None),

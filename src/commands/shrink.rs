@@ -96,7 +96,9 @@ pub fn shrinking_of(
         (test, faults) if test.is_cued() => (test, [faults.clone(), faults]),
         (test, _) => {
             // The trials of a simulation need the environment variables of the run.
-            let test = Test { replay_of: test.replay_of.filter(|_| test.deterministic), ..recorded.test.clone() };
+            let test = recorded
+                .test
+                .with(|base| Test { replay_of: if test.deterministic { test.base.replay_of } else { None }, ..base });
             (test, [recorded.plan(Targets::Anew)?, recorded.plan(Targets::Recorded)?])
         }
     };

@@ -1,6 +1,11 @@
 //! Tests that every end of a run leaves no processes behind, and that its record can be read.
 
 use super::{latest, processes_of, results, stderr, stdout, whitewater};
+use harness::{
+    client::{Command as Request, Reply},
+    runner::{self, Observer, Phase, RunEvent},
+    workload::Workload,
+};
 use nix::{
     sys::{
         signal::{SigHandler, Signal, kill},
@@ -21,11 +26,6 @@ use std::{
     time::{Duration, Instant},
 };
 use tokio::sync::watch;
-use whitewater_engine::{
-    client::{Command as Request, Reply},
-    runner::{self, Observer, Phase, RunEvent},
-    workload::Workload,
-};
 use whitewater_model::{
     checker::{Checker, Results, Verdict},
     generator::{Generator, Invocation, Next},

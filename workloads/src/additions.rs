@@ -11,7 +11,7 @@ use whitewater_model::{
     generator::{Generator, Invocation, Next},
     history::{Event, EventType, ProcessId},
     seed::rng,
-    test::Test,
+    test::RunSpec,
 };
 
 /// The function name of a read.
@@ -33,7 +33,7 @@ pub(crate) struct Additions {
 
 impl Additions {
     /// Creates a generator whose additions have the function name `add` and the arguments that `amount` returns.
-    pub(crate) fn new(test: &Test, add: &'static str, amount: fn(u64) -> u64) -> Additions {
+    pub(crate) fn new(test: &RunSpec, add: &'static str, amount: fn(u64) -> u64) -> Additions {
         let keys = Keys::new((test.concurrency / 3).max(2));
         Additions {
             seed: test.seed,

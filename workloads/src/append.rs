@@ -4,14 +4,17 @@
 //! few anomalies between keys stay hidden.
 
 use crate::transactions::Transactions;
-use whitewater_engine::{client::DataType, workload::Workload};
+use whitewater_engine::{
+    client::{DataType, OperationKind},
+    workload::Workload,
+};
 use whitewater_model::{
     checker::{
         Checker,
         transactions::{KeyType, Transactions as Judge},
     },
     generator::Generator,
-    test::Test,
+    test::RunSpec,
 };
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -22,11 +25,11 @@ impl Workload for Append {
         "append"
     }
 
-    fn data(&self) -> DataType {
-        DataType::ListAppend
+    fn kind(&self) -> OperationKind {
+        OperationKind::Data(DataType::ListAppend)
     }
 
-    fn generator(&self, test: &Test) -> Box<dyn Generator> {
+    fn generator(&self, test: &RunSpec) -> Box<dyn Generator> {
         Box::new(Transactions::new(test, "append"))
     }
 

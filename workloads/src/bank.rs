@@ -11,13 +11,16 @@
 
 use rand::{RngExt, rngs::Xoshiro256PlusPlus};
 use serde_json::{Value, json};
-use whitewater_engine::{client::DataType, workload::Workload};
+use whitewater_engine::{
+    client::{DataType, OperationKind},
+    workload::Workload,
+};
 use whitewater_model::{
     checker::{self, Checker},
     generator::{Generator, Invocation, Next},
     history::{Event, EventType, ProcessId},
     seed::rng,
-    test::Test,
+    test::RunSpec,
 };
 
 const OPEN: &str = "open";
@@ -39,11 +42,11 @@ impl Workload for Bank {
         "bank"
     }
 
-    fn data(&self) -> DataType {
-        DataType::Bank(&ACCOUNTS)
+    fn kind(&self) -> OperationKind {
+        OperationKind::Data(DataType::Bank(&ACCOUNTS))
     }
 
-    fn generator(&self, test: &Test) -> Box<dyn Generator> {
+    fn generator(&self, test: &RunSpec) -> Box<dyn Generator> {
         Box::new(Transfers::new(test))
     }
 
@@ -63,7 +66,7 @@ struct Transfers {
 }
 
 impl Transfers {
-    fn new(test: &Test) -> Transfers {
+    fn new(test: &RunSpec) -> Transfers {
         Transfers { seed: test.seed, rng: rng(test.seed, "bank"), available: None, is_one_way: true }
     }
 

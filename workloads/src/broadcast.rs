@@ -4,13 +4,16 @@
 use rand::{RngExt, rngs::Xoshiro256PlusPlus};
 use serde_json::json;
 use std::time::Duration;
-use whitewater_engine::{client::DataType, workload::Workload};
+use whitewater_engine::{
+    client::{DataType, OperationKind},
+    workload::Workload,
+};
 use whitewater_model::{
     checker::{self, Checker},
     generator::{Generator, Invocation, Next},
     history::ProcessId,
     seed::rng,
-    test::Test,
+    test::RunSpec,
 };
 
 const KEY: &str = "set";
@@ -28,11 +31,11 @@ impl Workload for Broadcast {
         if self.data == DataType::Broadcast { "broadcast" } else { "g-set" }
     }
 
-    fn data(&self) -> DataType {
-        self.data
+    fn kind(&self) -> OperationKind {
+        OperationKind::Data(self.data)
     }
 
-    fn generator(&self, test: &Test) -> Box<dyn Generator> {
+    fn generator(&self, test: &RunSpec) -> Box<dyn Generator> {
         let add = if self.data == DataType::Broadcast { "broadcast" } else { "add" };
         let few = test.conventions().small_set_size.into();
         Box::new(Elements { rng: rng(test.seed, "broadcast"), add, added: 0, few })

@@ -17,7 +17,7 @@ use whitewater_model::{
     seed,
     test::{
         CommandKind::{self, Anytime, Parallel, Serial, Singleton},
-        Commands, Test,
+        Commands, RunSpec,
     },
 };
 
@@ -39,7 +39,7 @@ impl Workload for CommandFiles {
         &[]
     }
 
-    fn generator(&self, test: &Test) -> Box<dyn Generator> {
+    fn generator(&self, test: &RunSpec) -> Box<dyn Generator> {
         let owned = |names: Vec<&str>| names.into_iter().map(str::to_owned).collect();
         // A singleton is the only driver of its run.
         let singleton =

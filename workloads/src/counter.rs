@@ -4,11 +4,14 @@
 //! outdated value: two increments return the same sum, or one skips a sum that no other increment can have produced.
 
 use crate::additions::Additions;
-use whitewater_engine::{client::DataType, workload::Workload};
+use whitewater_engine::{
+    client::{DataType, OperationKind},
+    workload::Workload,
+};
 use whitewater_model::{
     checker::{Checker, Linearizability, objects::ObjectKind},
     generator::Generator,
-    test::Test,
+    test::RunSpec,
 };
 
 pub(crate) const ADD: &str = "add-and-get";
@@ -21,11 +24,11 @@ impl Workload for Counter {
         "counter"
     }
 
-    fn data(&self) -> DataType {
-        DataType::Counter
+    fn kind(&self) -> OperationKind {
+        OperationKind::Data(DataType::Counter)
     }
 
-    fn generator(&self, test: &Test) -> Box<dyn Generator> {
+    fn generator(&self, test: &RunSpec) -> Box<dyn Generator> {
         Box::new(Additions::new(test, ADD, |_| 1))
     }
 

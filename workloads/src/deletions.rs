@@ -6,13 +6,13 @@
 use crate::updates::{Items, Updates};
 use rand::{RngExt, rngs::Xoshiro256PlusPlus};
 use serde_json::{Value, json};
-use whitewater_engine::{client::DataType, workload::Workload};
+use whitewater_engine::{client::OperationKind, workload::Workload};
 use whitewater_model::{
     checker::{Checker, Linearizability, objects::ObjectKind},
     generator::{Generator, Invocation, Next},
     history::{Event, ProcessId},
     seed::rng,
-    test::Test,
+    test::RunSpec,
 };
 
 #[derive(Clone, Copy, Debug)]
@@ -20,23 +20,18 @@ pub struct Deletions(pub Items);
 
 impl Workload for Deletions {
     fn name(&self) -> &'static str {
-        self.extra_functions()[0]
+        self.kind().own_functions()[0]
     }
 
-    fn data(&self) -> DataType {
-        if self.0 == Items::Keys { DataType::Register } else { DataType::Set }
+    fn kind(&self) -> OperationKind {
+        if self.0 == Items::Keys { OperationKind::Delete } else { OperationKind::Remove }
     }
 
     fn functions(&self) -> &'static [&'static str] {
         self.0.functions()
     }
 
-    fn extra_functions(&self) -> &'static [&'static str] {
-        let [.., delete] = self.0.functions();
-        std::slice::from_ref(delete)
-    }
-
-    fn generator(&self, test: &Test) -> Box<dyn Generator> {
+    fn generator(&self, test: &RunSpec) -> Box<dyn Generator> {
         Box::new(Clients { rng: rng(test.seed, "deletions"), updates: Updates::new(self.0, test), updated: Vec::new() })
     }
 

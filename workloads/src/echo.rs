@@ -1,11 +1,14 @@
 //! The echo workload: each request has to get its own text back. It shows whether a program speaks the protocol.
 
-use whitewater_engine::{client::DataType, workload::Workload};
+use whitewater_engine::{
+    client::{DataType, OperationKind},
+    workload::Workload,
+};
 use whitewater_model::{
     checker::{Budget, CheckResult, Checker, Record, Violation, WitnessOperation, property::Property},
     generator::{Generator, Invocation, Next},
     history::{Operation, Outcome, ProcessId},
-    test::Test,
+    test::RunSpec,
 };
 
 const ECHO: &str = "echo";
@@ -19,11 +22,11 @@ impl Workload for Echo {
         ECHO
     }
 
-    fn data(&self) -> DataType {
-        DataType::Echo
+    fn kind(&self) -> OperationKind {
+        OperationKind::Data(DataType::Echo)
     }
 
-    fn generator(&self, _test: &Test) -> Box<dyn Generator> {
+    fn generator(&self, _test: &RunSpec) -> Box<dyn Generator> {
         Box::new(Texts(0))
     }
 

@@ -7,7 +7,7 @@ use crate::{
     register::{CAS, WithoutCas},
 };
 use whitewater_engine::{client::ReadConsistency, workload::Workload};
-use whitewater_model::{checker::Checker, generator::Generator, test::Test};
+use whitewater_model::{checker::Checker, generator::Generator, test::RunSpec};
 
 #[derive(Clone, Copy, Debug, Default)]
 pub struct FollowerReads;
@@ -25,7 +25,7 @@ impl Workload for FollowerReads {
         (function == CAS).then(|| Box::new(WithoutCas(FollowerReads)) as Box<dyn Workload>)
     }
 
-    fn generator(&self, test: &Test) -> Box<dyn Generator> {
+    fn generator(&self, test: &RunSpec) -> Box<dyn Generator> {
         Register.generator(test)
     }
 

@@ -3,13 +3,13 @@
 use rand::{RngExt, rngs::Xoshiro256PlusPlus};
 use serde_json::json;
 use std::{collections::BTreeSet, time::Duration};
-use whitewater_engine::{client::DataType, workload::Workload};
+use whitewater_engine::{client::OperationKind, workload::Workload};
 use whitewater_model::{
     checker::{self, Checker, Patience},
     generator::{Generator, Invocation, Next},
     history::{Event, EventType, Process, ProcessId},
     seed::rng,
-    test::Test,
+    test::RunSpec,
 };
 
 const QUEUES: [&str; 2] = ["k1", "k2"];
@@ -29,19 +29,11 @@ impl Workload for Jobs {
         "jobs"
     }
 
-    fn data(&self) -> DataType {
-        DataType::Queue
+    fn kind(&self) -> OperationKind {
+        OperationKind::Jobs
     }
 
-    fn functions(&self) -> &'static [&'static str] {
-        &["submit", "take", "ack"]
-    }
-
-    fn extra_functions(&self) -> &'static [&'static str] {
-        self.functions()
-    }
-
-    fn generator(&self, test: &Test) -> Box<dyn Generator> {
+    fn generator(&self, test: &RunSpec) -> Box<dyn Generator> {
         Box::new(Workers {
             rng: rng(test.seed, "jobs"),
             job: 0,

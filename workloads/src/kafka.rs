@@ -10,13 +10,16 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,
 };
-use whitewater_engine::{client::DataType, workload::Workload};
+use whitewater_engine::{
+    client::{DataType, OperationKind},
+    workload::Workload,
+};
 use whitewater_model::{
     checker::{Checker, MessageLog},
     generator::{Generator, Invocation, Next},
     history::{Event, EventType, Process, ProcessId},
     seed::rng,
-    test::Test,
+    test::RunSpec,
 };
 
 const SEND: &str = "send";
@@ -39,11 +42,11 @@ impl Workload for Kafka {
         "kafka"
     }
 
-    fn data(&self) -> DataType {
-        DataType::Log
+    fn kind(&self) -> OperationKind {
+        OperationKind::Data(DataType::Log)
     }
 
-    fn generator(&self, test: &Test) -> Box<dyn Generator> {
+    fn generator(&self, test: &RunSpec) -> Box<dyn Generator> {
         Box::new(Clients {
             rng: rng(test.seed, "kafka"),
             keys: Keys::shaped(test),

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use std::collections::VecDeque;
 use whitewater_model::{
     generator::Invocation,
-    test::{Conventions, Test},
+    test::{Conventions, RunSpec},
 };
 
 /// The number of operations after which a key is retired.
@@ -73,7 +73,7 @@ impl Keys {
     }
 
     /// Creates a window of `active` keys, named as the nodes of this test see them.
-    pub(crate) fn of(test: &Test, active: usize) -> Keys {
+    pub(crate) fn of(test: &RunSpec, active: usize) -> Keys {
         Keys::named(test.conventions(), active)
     }
 
@@ -90,7 +90,7 @@ impl Keys {
     }
 
     /// Creates the window of a workload with transactions or logs, as the conventions of the test shape it.
-    pub(crate) fn shaped(test: &Test) -> Keys {
+    pub(crate) fn shaped(test: &RunSpec) -> Keys {
         let Conventions { key_count, writes_per_key, .. } = test.conventions();
         let active = key_count.unwrap_or((test.concurrency / 3).max(2));
         Keys::of(test, active).retiring_after(writes_per_key.unwrap_or(OPERATIONS_MAX))

@@ -3,13 +3,13 @@
 
 use rand::{RngExt, rngs::Xoshiro256PlusPlus};
 use serde_json::{Value, json};
-use whitewater_engine::workload::Workload;
+use whitewater_engine::{client::OperationKind, workload::Workload};
 use whitewater_model::{
     checker::{Checker, Leases, Patience},
     generator::{Generator, Invocation, Next},
     history::{Event, EventType, MISMATCH, ProcessId},
     seed::rng,
-    test::Test,
+    test::RunSpec,
 };
 
 const KEYS: [&str; 4] = ["k1", "k2", "k3", "k4"];
@@ -28,11 +28,11 @@ impl Workload for Lease {
         &["read", "grant", "renew"]
     }
 
-    fn extra_functions(&self) -> &'static [&'static str] {
-        &["grant", "renew"]
+    fn kind(&self) -> OperationKind {
+        OperationKind::Lease
     }
 
-    fn generator(&self, test: &Test) -> Box<dyn Generator> {
+    fn generator(&self, test: &RunSpec) -> Box<dyn Generator> {
         Box::new(Clients { rng: rng(test.seed, "lease"), holder: 0, renewals: Default::default(), has_renewed: false })
     }
 

@@ -16,13 +16,16 @@ use fencing::Fencing;
 use rand::{RngExt, rngs::Xoshiro256PlusPlus};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
-use whitewater_engine::{client::DataType, workload::Workload};
+use whitewater_engine::{
+    client::{DataType, OperationKind},
+    workload::Workload,
+};
 use whitewater_model::{
     checker::{Checker, objects::ObjectKind},
     generator::{Generator, Invocation, Next},
     history::{Event, EventType, Process, ProcessId},
     seed::rng,
-    test::Test,
+    test::RunSpec,
 };
 
 const ACQUIRE: &str = "acquire";
@@ -45,11 +48,11 @@ impl Workload for Lock {
         "lock"
     }
 
-    fn data(&self) -> DataType {
-        DataType::Lock
+    fn kind(&self) -> OperationKind {
+        OperationKind::Data(DataType::Lock)
     }
 
-    fn generator(&self, test: &Test) -> Box<dyn Generator> {
+    fn generator(&self, test: &RunSpec) -> Box<dyn Generator> {
         Box::new(LockGenerator::new(test))
     }
 
@@ -75,7 +78,7 @@ struct Held {
 }
 
 impl LockGenerator {
-    fn new(test: &Test) -> LockGenerator {
+    fn new(test: &RunSpec) -> LockGenerator {
         let keys = Keys::new((test.concurrency / 2).max(2));
         LockGenerator { rng: rng(test.seed, "lock"), keys, held: BTreeMap::new() }
     }

@@ -8,7 +8,7 @@ use rand::{RngExt, rngs::Xoshiro256PlusPlus, seq::SliceRandom};
 use serde_json::json;
 use std::collections::VecDeque;
 use whitewater_engine::{
-    client::{DataType, ReadConsistency},
+    client::{DataType, OperationKind, ReadConsistency},
     workload::Workload,
 };
 use whitewater_model::{
@@ -16,7 +16,7 @@ use whitewater_model::{
     generator::{Generator, Invocation, Next},
     history::{Event, EventType, ProcessId},
     seed::rng,
-    test::Test,
+    test::RunSpec,
 };
 
 const READ: &str = "read";
@@ -36,15 +36,15 @@ impl Workload for LongFork {
         "long-fork"
     }
 
-    fn data(&self) -> DataType {
-        DataType::RegisterGroup
+    fn kind(&self) -> OperationKind {
+        OperationKind::Data(DataType::RegisterGroup)
     }
 
     fn reads(&self) -> ReadConsistency {
         ReadConsistency::Stale
     }
 
-    fn generator(&self, test: &Test) -> Box<dyn Generator> {
+    fn generator(&self, test: &RunSpec) -> Box<dyn Generator> {
         Box::new(Groups::new(test))
     }
 
@@ -81,7 +81,7 @@ fn read(group: u64) -> Invocation {
 }
 
 impl Groups {
-    fn new(test: &Test) -> Groups {
+    fn new(test: &RunSpec) -> Groups {
         let mut rng = rng(test.seed, "long-fork");
         let newest = (test.concurrency as u64 / 3).max(2);
         let active = (1..=newest).map(|number| Group::new(number, &mut rng)).collect();

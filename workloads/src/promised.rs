@@ -1,8 +1,9 @@
 //! Workloads whose history is judged by other checkers than their own.
 
+use harness::released::WorkloadAdapter;
 use std::sync::Arc;
 use whitewater_engine::{
-    client::{Command, DataType, ReadConsistency, Reply},
+    client::{Command, OperationKind, ReadConsistency, Reply},
     workload::Workload,
 };
 use whitewater_model::{
@@ -10,18 +11,18 @@ use whitewater_model::{
     generator::{Generator, Invocation},
     history::Event,
     outcome::Completion,
-    test::Test,
+    test::RunSpec,
 };
 
 /// The operations of a workload, with another checker in place of its own.
 pub struct Promised {
-    pub workload: Box<dyn Workload>,
+    pub workload: Box<dyn harness::workload::Workload>,
     pub checker: Arc<dyn Checker>,
 }
 
 /// A workload with one more checker.
 pub struct AlsoChecked {
-    pub workload: Box<dyn Workload>,
+    pub workload: Box<dyn harness::workload::Workload>,
     pub checker: Arc<dyn Checker>,
 }
 
@@ -37,8 +38,8 @@ macro_rules! with_checker {
                 self.workload.summary()
             }
 
-            fn data(&self) -> DataType {
-                self.workload.data()
+            fn kind(&self) -> OperationKind {
+                WorkloadAdapter(&*self.workload).kind()
             }
 
             fn reads(&self) -> ReadConsistency {
@@ -49,20 +50,16 @@ macro_rules! with_checker {
                 self.workload.functions()
             }
 
-            fn extra_functions(&self) -> &'static [&'static str] {
-                self.workload.extra_functions()
-            }
-
             fn after_final(&self, completion: &Event) -> Option<Invocation> {
-                self.workload.after_final(completion)
+                WorkloadAdapter(&*self.workload).after_final(completion)
             }
 
             fn without(&self, function: &str) -> Option<Box<dyn Workload>> {
                 Some(Box::new($type { workload: self.workload.without(function)?, checker: Arc::clone(&self.checker) }))
             }
 
-            fn generator(&self, test: &Test) -> Box<dyn Generator> {
-                self.workload.generator(test)
+            fn generator(&self, test: &RunSpec) -> Box<dyn Generator> {
+                WorkloadAdapter(&*self.workload).generator(test)
             }
 
             fn checkers(&self) -> Vec<Box<dyn Checker>> {

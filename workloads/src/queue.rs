@@ -9,13 +9,16 @@ use crate::keys::Keys;
 use rand::{RngExt, rngs::Xoshiro256PlusPlus};
 use serde_json::json;
 use std::collections::BTreeMap;
-use whitewater_engine::{client::DataType, workload::Workload};
+use whitewater_engine::{
+    client::{DataType, OperationKind},
+    workload::Workload,
+};
 use whitewater_model::{
     checker::{Checker, FifoQueue, Linearizability, objects::ObjectKind},
     generator::{Generator, Invocation, Next},
     history::{Event, EventType, ProcessId},
     seed::rng,
-    test::Test,
+    test::RunSpec,
 };
 
 const ENQUEUE: &str = "enqueue";
@@ -36,11 +39,11 @@ impl Workload for Queue {
         "queue"
     }
 
-    fn data(&self) -> DataType {
-        DataType::Queue
+    fn kind(&self) -> OperationKind {
+        OperationKind::Data(DataType::Queue)
     }
 
-    fn generator(&self, test: &Test) -> Box<dyn Generator> {
+    fn generator(&self, test: &RunSpec) -> Box<dyn Generator> {
         Box::new(QueueGenerator::new(test))
     }
 
@@ -60,7 +63,7 @@ struct QueueGenerator {
 }
 
 impl QueueGenerator {
-    fn new(test: &Test) -> QueueGenerator {
+    fn new(test: &RunSpec) -> QueueGenerator {
         let keys = Keys::new((test.concurrency / 3).max(2));
         QueueGenerator { rng: rng(test.seed, "queue"), keys, enqueued: 0, inside: BTreeMap::new() }
     }

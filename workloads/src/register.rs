@@ -22,7 +22,7 @@ use whitewater_model::{
     generator::{Generator, Invocation, Next},
     history::{Event, EventType, MISMATCH, ProcessId},
     seed::rng,
-    test::Test,
+    test::RunSpec,
 };
 
 const READ: &str = "read";
@@ -46,7 +46,7 @@ impl Workload for Register {
         (function == CAS).then(|| Box::new(WithoutCas(Register)) as Box<dyn Workload>)
     }
 
-    fn generator(&self, test: &Test) -> Box<dyn Generator> {
+    fn generator(&self, test: &RunSpec) -> Box<dyn Generator> {
         Box::new(RegisterGenerator::new(test))
     }
 
@@ -71,7 +71,7 @@ impl<W: Workload> Workload for WithoutCas<W> {
         &[READ, WRITE]
     }
 
-    fn generator(&self, test: &Test) -> Box<dyn Generator> {
+    fn generator(&self, test: &RunSpec) -> Box<dyn Generator> {
         Box::new(RegisterGenerator { has_cas: false, ..RegisterGenerator::new(test) })
     }
 
@@ -99,7 +99,7 @@ struct RegisterGenerator {
 }
 
 impl RegisterGenerator {
-    fn new(test: &Test) -> RegisterGenerator {
+    fn new(test: &RunSpec) -> RegisterGenerator {
         let active = (test.concurrency / 3).max(2);
         RegisterGenerator {
             seed: test.seed,

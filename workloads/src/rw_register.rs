@@ -5,14 +5,17 @@
 
 use crate::transactions::Transactions;
 use std::sync::Arc;
-use whitewater_engine::{client::DataType, workload::Workload};
+use whitewater_engine::{
+    client::{DataType, OperationKind},
+    workload::Workload,
+};
 use whitewater_model::{
     checker::{
         Checker, WriteCycles,
         transactions::{KeyType, Transactions as Judge},
     },
     generator::Generator,
-    test::Test,
+    test::RunSpec,
 };
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -23,11 +26,11 @@ impl Workload for RwRegister {
         "rw-register"
     }
 
-    fn data(&self) -> DataType {
-        DataType::RwRegister
+    fn kind(&self) -> OperationKind {
+        OperationKind::Data(DataType::RwRegister)
     }
 
-    fn generator(&self, test: &Test) -> Box<dyn Generator> {
+    fn generator(&self, test: &RunSpec) -> Box<dyn Generator> {
         Box::new(Transactions::new(test, "w"))
     }
 
@@ -48,11 +51,11 @@ impl Workload for WeakRwRegister {
         RwRegister.name()
     }
 
-    fn data(&self) -> DataType {
-        RwRegister.data()
+    fn kind(&self) -> OperationKind {
+        RwRegister.kind()
     }
 
-    fn generator(&self, test: &Test) -> Box<dyn Generator> {
+    fn generator(&self, test: &RunSpec) -> Box<dyn Generator> {
         Box::new(Transactions::new(test, "w").with_pairs())
     }
 

@@ -15,7 +15,7 @@ use rand::{RngExt, rngs::Xoshiro256PlusPlus};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, VecDeque};
 use whitewater_engine::{
-    client::{DataType, EXPIRED},
+    client::{DataType, EXPIRED, OperationKind},
     workload::Workload,
 };
 use whitewater_model::{
@@ -23,7 +23,7 @@ use whitewater_model::{
     generator::{Generator, Invocation, Next},
     history::{Event, EventType, Process, ProcessId},
     seed::rng,
-    test::Test,
+    test::RunSpec,
 };
 
 const OPEN: &str = "open";
@@ -40,11 +40,11 @@ impl Workload for Session {
         "session"
     }
 
-    fn data(&self) -> DataType {
-        DataType::SessionCounter
+    fn kind(&self) -> OperationKind {
+        OperationKind::Data(DataType::SessionCounter)
     }
 
-    fn generator(&self, test: &Test) -> Box<dyn Generator> {
+    fn generator(&self, test: &RunSpec) -> Box<dyn Generator> {
         Box::new(SessionGenerator::new(test))
     }
 
@@ -75,7 +75,7 @@ struct Client {
 }
 
 impl SessionGenerator {
-    fn new(test: &Test) -> SessionGenerator {
+    fn new(test: &RunSpec) -> SessionGenerator {
         let slots = test.concurrency as u64;
         SessionGenerator { rng: rng(test.seed, "session"), keys: (slots / 3).max(2), slots, clients: BTreeMap::new() }
     }

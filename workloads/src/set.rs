@@ -5,11 +5,14 @@
 //! number of operations, so that reads stay short.
 
 use crate::additions::Additions;
-use whitewater_engine::{client::DataType, workload::Workload};
+use whitewater_engine::{
+    client::{DataType, OperationKind},
+    workload::Workload,
+};
 use whitewater_model::{
     checker::{Checker, Linearizability, SetFull, objects::ObjectKind},
     generator::Generator,
-    test::Test,
+    test::RunSpec,
 };
 
 const ADD: &str = "add";
@@ -22,11 +25,11 @@ impl Workload for Set {
         "set"
     }
 
-    fn data(&self) -> DataType {
-        DataType::Set
+    fn kind(&self) -> OperationKind {
+        OperationKind::Data(DataType::Set)
     }
 
-    fn generator(&self, test: &Test) -> Box<dyn Generator> {
+    fn generator(&self, test: &RunSpec) -> Box<dyn Generator> {
         Box::new(Additions::new(test, ADD, |number| number))
     }
 

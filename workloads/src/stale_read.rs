@@ -11,13 +11,13 @@
 
 use crate::{additions::Additions, counter::ADD, part::Part};
 use whitewater_engine::{
-    client::{DataType, ReadConsistency},
+    client::{DataType, OperationKind, ReadConsistency},
     workload::Workload,
 };
 use whitewater_model::{
     checker::{Checker, SessionGuarantees, Sessions, Staleness, objects::ObjectKind},
     generator::Generator,
-    test::Test,
+    test::RunSpec,
 };
 
 const ADDITIONS: Part = Part { name: "linearizability", functions: &[ADD], kind: ObjectKind::Counter };
@@ -30,15 +30,15 @@ impl Workload for StaleRead {
         "stale-read"
     }
 
-    fn data(&self) -> DataType {
-        DataType::Counter
+    fn kind(&self) -> OperationKind {
+        OperationKind::Data(DataType::Counter)
     }
 
     fn reads(&self) -> ReadConsistency {
         ReadConsistency::Stale
     }
 
-    fn generator(&self, test: &Test) -> Box<dyn Generator> {
+    fn generator(&self, test: &RunSpec) -> Box<dyn Generator> {
         Box::new(Additions::new(test, ADD, |_| 1).with_mere_readers())
     }
 

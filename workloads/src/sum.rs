@@ -4,13 +4,16 @@
 use rand::{RngExt, rngs::Xoshiro256PlusPlus};
 use serde_json::json;
 use std::{ops::Range, time::Duration};
-use whitewater_engine::{client::DataType, workload::Workload};
+use whitewater_engine::{
+    client::{DataType, OperationKind},
+    workload::Workload,
+};
 use whitewater_model::{
     checker::{Checker, objects::ObjectKind, promise::Eventual},
     generator::{Generator, Invocation, Next},
     history::ProcessId,
     seed::rng,
-    test::Test,
+    test::RunSpec,
 };
 
 const KEY: &str = "counter";
@@ -28,11 +31,11 @@ impl Workload for Sum {
         if self.may_fall { "pn-counter" } else { "g-counter" }
     }
 
-    fn data(&self) -> DataType {
-        DataType::Sum { may_fall: self.may_fall }
+    fn kind(&self) -> OperationKind {
+        OperationKind::Data(DataType::Sum { may_fall: self.may_fall })
     }
 
-    fn generator(&self, test: &Test) -> Box<dyn Generator> {
+    fn generator(&self, test: &RunSpec) -> Box<dyn Generator> {
         Box::new(Deltas { rng: rng(test.seed, "sum"), range: if self.may_fall { -5..5 } else { 0..5 } })
     }
 

@@ -11,12 +11,12 @@ use whitewater_model::{
     history::{Event, EventType, Process, pair},
     outcome::{CallError, Completion},
     seed::rng,
-    test::Test,
+    test::{RunSpec, Test},
 };
 
 /// Returns a plan with this seed.
-pub(crate) fn test(seed: u64) -> Test {
-    Test { concurrency: 10, rate: None, seed, ..Test::example() }
+pub(crate) fn test(seed: u64) -> RunSpec {
+    RunSpec::new(Test { concurrency: 10, rate: None, seed, ..Test::example() })
 }
 
 /// A bug of the simulated system, which shows at every twentieth operation.
@@ -207,7 +207,7 @@ const FINAL_PROCESS: u64 = 1_000_000;
 /// Returns the history of 9,000 steps, three for each operation, by five clients at a time, followed by the final
 /// operations.
 pub(crate) fn run(workload: &dyn Workload, mistake: Mistake, seed: u64) -> Vec<Event> {
-    let system = System { kind: workload.data(), mistake, operations: 0, now: Data::new(), past: Data::new() };
+    let system = System { kind: workload.kind().data(), mistake, operations: 0, now: Data::new(), past: Data::new() };
     let generator = workload.generator(&test(seed));
     let mut run = Run { generator, system, rng: rng(seed, "run"), events: Vec::new(), losses: 0.01 };
     let mut clients: Vec<(u64, Option<Stage>)> = (0..5).map(|process| (process, None)).collect();

@@ -8,7 +8,7 @@ use whitewater_model::{
     generator::{Generator, Invocation, Next},
     history::{Event, EventType, ProcessId},
     seed::rng,
-    test::Test,
+    test::RunSpec,
 };
 
 /// The function name of a transaction.
@@ -37,7 +37,7 @@ pub(crate) struct Transactions {
 
 impl Transactions {
     /// Creates a generator whose writes are called `write`.
-    pub(crate) fn new(test: &Test, write: &'static str) -> Transactions {
+    pub(crate) fn new(test: &RunSpec, write: &'static str) -> Transactions {
         Transactions {
             seed: test.seed,
             rng: rng(test.seed, &format!("transactions/{write}")),

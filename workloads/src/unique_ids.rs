@@ -4,12 +4,15 @@
 //! in order.
 
 use serde_json::Value;
-use whitewater_engine::{client::DataType, workload::Workload};
+use whitewater_engine::{
+    client::{DataType, OperationKind},
+    workload::Workload,
+};
 use whitewater_model::{
     checker::{self, Checker},
     generator::{Generator, Invocation, Next},
     history::ProcessId,
-    test::Test,
+    test::RunSpec,
 };
 
 const GENERATE: &str = "generate";
@@ -25,11 +28,11 @@ impl Workload for UniqueIds {
         "unique-ids"
     }
 
-    fn data(&self) -> DataType {
-        DataType::UniqueIds
+    fn kind(&self) -> OperationKind {
+        OperationKind::Data(DataType::UniqueIds)
     }
 
-    fn generator(&self, _test: &Test) -> Box<dyn Generator> {
+    fn generator(&self, _test: &RunSpec) -> Box<dyn Generator> {
         Box::new(Ids)
     }
 

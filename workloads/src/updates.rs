@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use whitewater_model::{
     generator::Invocation,
     history::{Event, EventType},
-    test::Test,
+    test::RunSpec,
 };
 
 /// The mean number of updates between storing an item and deleting it. A store may move it to another file meanwhile.
@@ -48,7 +48,7 @@ pub(crate) struct Updates {
 }
 
 impl Updates {
-    pub fn new(items: Items, test: &Test) -> Updates {
+    pub fn new(items: Items, test: &RunSpec) -> Updates {
         let keys = Keys::new((test.concurrency / 3).max(2));
         let keys = if items == Items::Keys { keys.retiring_after(WRITES_PER_KEY) } else { keys };
         Updates { keys, items, value: 0, planned: Vec::new(), planned_keys: BTreeSet::new(), has_deleted: false }

@@ -6,13 +6,13 @@
 use crate::updates::{Items, Updates};
 use rand::{RngExt, rngs::Xoshiro256PlusPlus};
 use serde_json::json;
-use whitewater_engine::workload::Workload;
+use whitewater_engine::{client::OperationKind, workload::Workload};
 use whitewater_model::{
     checker::{ChangeStream, Checker, Patience},
     generator::{Generator, Invocation, Next},
     history::{Event, EventType, Process, ProcessId},
     seed::rng,
-    test::Test,
+    test::RunSpec,
 };
 
 /// A watch is short, so that even an impatient client keeps its connection.
@@ -34,11 +34,11 @@ impl Workload for Watch {
         &["write", "delete", "watch"]
     }
 
-    fn extra_functions(&self) -> &'static [&'static str] {
-        &["delete", "watch"]
+    fn kind(&self) -> OperationKind {
+        OperationKind::Watch
     }
 
-    fn generator(&self, test: &Test) -> Box<dyn Generator> {
+    fn generator(&self, test: &RunSpec) -> Box<dyn Generator> {
         Box::new(Clients {
             rng: rng(test.seed, "watch"),
             updates: Updates::new(Items::Keys, test),

@@ -21,7 +21,7 @@ pub use pipes::ring_node;
 
 use crate::Wiring;
 use plan::{
-    TestOptions,
+    Options, TestOptions,
     config::{Span, SpanRange},
 };
 use serde::Serialize;
@@ -72,8 +72,13 @@ pub async fn measure(options: &BenchOptions) -> Result<Measured, Failure> {
 fn plan(nodes: usize, seed: Option<u64>, times: Option<(SpanRange, Duration)>) -> Result<Test, Failure> {
     let (timeout, heartbeat) = times.unwrap_or((ELECTION_TIMEOUT, HEARTBEAT));
     let (election_timeout, heartbeat) = (Some(timeout), Some(Span(heartbeat)));
-    let test =
-        plan::test(&TestOptions { nodes: Some(nodes), election_timeout, heartbeat, seed, ..TestOptions::default() });
+    let test = plan::test(&Options::new(TestOptions {
+        nodes: Some(nodes),
+        election_timeout,
+        heartbeat,
+        seed,
+        ..TestOptions::default()
+    }));
     // Tests use a very small snapshot threshold, which would distort the measurement.
-    test.map(|test| Test { snapshot_bytes: None, ..test }).map_err(Failure::bad_input)
+    test.map(|test| Test { snapshot_bytes: None, ..test.base }).map_err(Failure::bad_input)
 }

@@ -119,7 +119,7 @@ pub fn systems(test: &Test, against: Option<Rival>) -> Result<Vec<(Target, Strin
 
 /// Returns the version of the installed etcd, or an error that says how to install it.
 pub fn etcd_version(test: &Test) -> Result<String, Failure> {
-    let version = EtcdSystem.programs().first().and_then(|etcd| etcd.version(test));
+    let version = EtcdSystem.spec().programs.first().and_then(|etcd| etcd.version(test));
     version.ok_or_else(|| {
         Failure::bad_input("there is no program `etcd` in the PATH; Debian's package `etcd-server` has it")
     })

@@ -28,7 +28,7 @@ use crate::{
     points::Hosts,
     store::RunDir,
     system::{InnerRequest, Joining, NodeStatus, Profile, System},
-    test::{NetworkKind, NodeSpec, Test},
+    test::{NetworkKind, NodeSpec, RunSpec, Test},
     view,
     world::{
         NodeCommands, OwnEnd, ProcessState, ProcessWorld, World, WorldError,
@@ -73,7 +73,7 @@ pub struct Cluster {
     pub(crate) activity: activity::Activity,
     system: Arc<dyn System>,
     profile: Profile,
-    test: Test,
+    test: RunSpec,
     /// The nodes that run the programs of [`Test::upgrade_to`].
     upgraded: Mutex<BTreeSet<String>>,
     ends: Mutex<stop::Ends>,
@@ -98,15 +98,15 @@ impl Cluster {
     ///
     /// # Errors
     /// Returns an error if a node does not start or does not answer.
-    pub async fn start(system: Arc<dyn System>, test: &Test, run: &RunDir) -> Result<Cluster, WorldError> {
-        Cluster::start_telling(system, &Test { faults_at_start: false, ..test.clone() }, run, &|_| ()).await
+    pub async fn start(system: Arc<dyn System>, test: &RunSpec, run: &RunDir) -> Result<Cluster, WorldError> {
+        Cluster::start_telling(system, &test.with(|base| Test { faults_at_start: false, ..base }), run, &|_| ()).await
     }
 
     /// As [`Cluster::start`], and passes the name of each node to a function as soon as the node has answered. With
     /// [`Test::faults_at_start`], the caller has to [launch](Cluster::launch) the nodes.
     pub(crate) async fn start_telling(
         system: Arc<dyn System>,
-        test: &Test,
+        test: &RunSpec,
         run: &RunDir,
         tell: &(dyn Fn(&str) + Sync),
     ) -> Result<Cluster, WorldError> {
@@ -120,7 +120,7 @@ impl Cluster {
             NetworkKind::Pipes => {
                 let pipes = Pipes::of(test).map_err(WorldError::Pipes)?;
                 let post = pipes.post().clone();
-                system.use_pipes(post.clone());
+                system.capabilities().startup.use_pipes(post.clone());
                 return Cluster::start_in(piped::open(pipes, test, run)?, Some(post), system, test, run, tell).await;
             }
         };
@@ -134,7 +134,7 @@ impl Cluster {
     pub async fn start_untraced(
         proxies: &ProxyThread,
         system: Arc<dyn System>,
-        test: &Test,
+        test: &RunSpec,
         run: &RunDir,
     ) -> Result<Cluster, WorldError> {
         let world = local::open(Wiring::UntracedProxies(proxies), test, run).await?;
@@ -145,7 +145,7 @@ impl Cluster {
     ///
     /// # Errors
     /// As for [`Cluster::start`].
-    pub async fn start_direct(system: Arc<dyn System>, test: &Test, run: &RunDir) -> Result<Cluster, WorldError> {
+    pub async fn start_direct(system: Arc<dyn System>, test: &RunSpec, run: &RunDir) -> Result<Cluster, WorldError> {
         Cluster::start_in(local::open(Wiring::Direct, test, run).await?, None, system, test, run, &|_| ()).await
     }
 
@@ -158,7 +158,7 @@ impl Cluster {
         has_bridge: bool,
         served: Served,
         system: Arc<dyn System>,
-        test: &Test,
+        test: &RunSpec,
         run: &RunDir,
     ) -> Result<Cluster, WorldError> {
         Cluster::start_in(sandbox::open(has_bridge, served, test, run)?, None, system, test, run, &|_| ()).await
@@ -168,11 +168,11 @@ impl Cluster {
         world: ProcessWorld,
         post: Option<Post>,
         system: Arc<dyn System>,
-        test: &Test,
+        test: &RunSpec,
         run: &RunDir,
         tell: &(dyn Fn(&str) + Sync),
     ) -> Result<Cluster, WorldError> {
-        let (profile, nodes) = (Profile::of(&*system, test), [world.nodes(), world.spares()].concat());
+        let (profile, nodes) = (system.profile(test), [world.nodes(), world.spares()].concat());
         let open = || match test.deterministic {
             true => Collector::simulated(run, &nodes),
             false => Collector::open(run, &nodes, test.network == NetworkKind::Sandbox),
@@ -289,7 +289,7 @@ impl Cluster {
         let (nodes, start) = (self.endpoints(), self.now());
         loop {
             let left = limit.saturating_sub(self.now() - start);
-            match within(left + POLL, self.system.prepare(&nodes)).await {
+            match within(left + POLL, self.system.capabilities().startup.prepare(&nodes)).await {
                 Ok(()) => return Ok(()),
                 Err(error) if error.kind() == io::ErrorKind::InvalidInput => return Err(WorldError::Unprepared(error)),
                 Err(error) if self.now() - start >= limit => return Err(WorldError::NotPrepared { limit, error }),
@@ -339,7 +339,7 @@ impl Cluster {
     }
 
     pub fn is_dependency(&self, node: &str) -> bool {
-        self.system.is_dependency(Some(self.test.role_name(node)))
+        self.system.spec().role(Some(self.test.role_name(node))).is_dependency
     }
 
     /// Only in a sandbox do the nodes have addresses of their own.
@@ -347,7 +347,7 @@ impl Cluster {
         Hosts::new(self.endpoints().into_iter().map(|node| (node.name, node.address.ip())), &self.test)
     }
 
-    pub fn test(&self) -> &Test {
+    pub fn test(&self) -> &RunSpec {
         &self.test
     }
 
@@ -367,7 +367,8 @@ impl Cluster {
 
     /// Returns the nodes that clients use. A spare node is among them only if it can run before it is a member.
     pub fn client_endpoints(&self) -> Vec<Endpoint> {
-        let has_spares = self.system.membership().is_none_or(|members| members.joining() == Joining::WithData);
+        let has_spares =
+            self.system.capabilities().membership.is_none_or(|members| members.joining() == Joining::WithData);
         let is_used = |Endpoint { name, .. }: &Endpoint| {
             self.test.role_of(name).is_none_or(|role| role.has_clients) && (has_spares || self.nodes().contains(name))
         };
@@ -381,7 +382,8 @@ impl Cluster {
     /// Returns an error if the node is running, or cannot be started.
     pub fn restart(&self, node: &str) -> Result<u32, WorldError> {
         // Beyond the contract, damage stays, so the node may refuse its data at any later start.
-        let may_refuse = self.test.beyond_contract && self.system.data_files().is_some() && self.has_damaged_data(node);
+        let may_refuse =
+            self.test.beyond_contract && self.system.capabilities().data_files.is_some() && self.has_damaged_data(node);
         self.start_as(&self.current_spec(node), may_refuse.then_some(OwnEnd::Failed))
     }
 
@@ -400,7 +402,7 @@ impl Cluster {
         let mut spec = self.current_spec(node);
         spec.trace = spec.trace.filter(|_| has_trace);
         self.note_damage(node, wound);
-        self.start_as(&spec, self.system.data_files().map(|_| OwnEnd::Failed))
+        self.start_as(&spec, self.system.capabilities().data_files.map(|_| OwnEnd::Failed))
     }
 
     /// Makes a node run the programs of [`Test::upgrade_to`] from its next start on.
@@ -452,9 +454,11 @@ impl Cluster {
 
     /// A system takes the request for the main command for a start of the node. Without `has_main`, it is not asked.
     fn commands(&self, spec: &NodeSpec, has_main: bool) -> NodeCommands {
-        let test = if self.is_upgraded(&spec.name) { self.test.upgraded() } else { self.test.clone() };
+        let test =
+            if self.is_upgraded(&spec.name) { self.test.with(|base| base.upgraded()) } else { self.test.clone() };
         let main = if has_main { self.system.command(&test, spec) } else { Command::new("") };
-        let mut commands = NodeCommands { main, others: self.system.other_commands(&test, spec) };
+        let mut commands =
+            NodeCommands { main, others: self.system.capabilities().startup.other_commands(&test, spec) };
         self.follow_clock(&spec.name, &mut commands);
         for command in commands.others.iter_mut().map(|(_, command)| command).chain([&mut commands.main]) {
             self.monitor.iter().for_each(|monitor| monitor.direct(command));
@@ -587,7 +591,7 @@ impl Cluster {
                 state => Err(io::Error::new(io::ErrorKind::NotConnected, format!("{node} is {state}"))),
             };
         }
-        let faults = self.system.inner_faults().ok_or(io::ErrorKind::Unsupported)?;
+        let faults = self.system.capabilities().inner_faults.ok_or(io::ErrorKind::Unsupported)?;
         let limit = if matches!(request, InnerRequest::Inject(_)) { INJECTION_TIMEOUT } else { INNER_FAULT_TIMEOUT };
         match self.state(node) {
             ProcessState::Running => faults.request(self.control_address(node), request, limit).await,

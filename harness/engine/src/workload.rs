@@ -3,20 +3,19 @@
 use crate::{
     checker::Checker,
     client::{
-        Command, DataType, ReadConsistency, Reply,
+        Command, OperationKind, ReadConsistency, Reply,
         resp::{RespMapping, StandardMapping},
     },
     generator::{Generator, Invocation},
     history::Event,
     outcome::Completion,
-    test::Test,
+    test::RunSpec,
 };
-use std::sync::Arc;
 
 /// A workload: the operations that clients perform, and the checkers that judge them.
 ///
 /// [`Workload::greeting`], [`Workload::command`] and [`Workload::completion`] concern only systems that speak RESP. A
-/// workload defines them if its operations are not the standard ones of a [`DataType`].
+/// workload defines them if its operations are not the standard ones of a [`DataType`](crate::client::DataType).
 pub trait Workload: Send + Sync {
     /// Returns the name on the command line.
     fn name(&self) -> &'static str;
@@ -24,9 +23,8 @@ pub trait Workload: Send + Sync {
     fn summary(&self) -> &'static str {
         ""
     }
-    /// Returns the type of the data that the operations use.
-    fn data(&self) -> DataType {
-        DataType::default()
+    fn kind(&self) -> OperationKind {
+        OperationKind::REGISTER
     }
     /// Returns the consistency that the workload expects of reads.
     fn reads(&self) -> ReadConsistency {
@@ -39,15 +37,9 @@ pub trait Workload: Send + Sync {
 
     /// Returns the functions of the operations.
     fn functions(&self) -> &'static [&'static str] {
-        self.data().functions()
-    }
-    /// Returns those of the functions that a system has to offer with `System::offers_extra`.
-    #[doc(hidden)]
-    fn extra_functions(&self) -> &'static [&'static str] {
-        &[]
+        self.kind().own_functions()
     }
     /// Returns an operation with which the same process goes on after this final operation.
-    #[doc(hidden)]
     fn after_final(&self, _completion: &Event) -> Option<Invocation> {
         None
     }
@@ -58,7 +50,7 @@ pub trait Workload: Send + Sync {
         None
     }
     /// Creates an endless generator of operations. The runner controls the rate and the time limit.
-    fn generator(&self, test: &Test) -> Box<dyn Generator>;
+    fn generator(&self, test: &RunSpec) -> Box<dyn Generator>;
     /// Returns the checkers that judge the operations.
     fn checkers(&self) -> Vec<Box<dyn Checker>>;
     /// Returns a command that a client sends first on each connection, if there is one. It must affect only the
@@ -77,19 +69,19 @@ pub trait Workload: Send + Sync {
 }
 
 fn standard(workload: &(impl Workload + ?Sized)) -> StandardMapping {
-    StandardMapping { data: workload.data(), reads: workload.reads() }
+    StandardMapping { data: workload.kind().data(), reads: workload.reads() }
 }
 
-impl RespMapping for Arc<dyn Workload> {
+impl RespMapping for dyn Workload {
     fn greeting(&self) -> Option<Command> {
-        (**self).greeting()
+        Workload::greeting(self)
     }
 
     fn command(&self, operation: &Invocation) -> Command {
-        (**self).command(operation)
+        Workload::command(self, operation)
     }
 
     fn completion(&self, operation: &Invocation, reply: &Reply) -> Completion {
-        (**self).completion(operation, reply)
+        Workload::completion(self, operation, reply)
     }
 }

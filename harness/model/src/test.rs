@@ -9,6 +9,7 @@ mod maelstrom;
 mod paths;
 mod raft;
 mod role;
+mod run_spec;
 mod simulated;
 mod walk;
 
@@ -20,6 +21,7 @@ pub use layout::{FIRST_ROLE, Layout, Source};
 pub use maelstrom::{Limits, Maelstrom, Printed, SERVICES, Spread, Topology, client_number};
 pub use raft::{MessageSource, RaftSettings};
 pub use role::{Needs, Role};
+pub use run_spec::RunSpec;
 pub use simulated::{Packing, StartTime, User};
 #[doc(hidden)]
 pub use walk::{KnownCase, Walk};
@@ -39,8 +41,7 @@ pub const VALUE_BYTES: (u64, u64) = (16, 4 << 20);
 
 /// A test: all parameters that determine a run. It is saved as `test.json`. The default has no nodes and no
 /// times, so start from [`Test::example`].
-// Other programs may name all fields, so even a hidden or private new one would break them. "Add a setting" in
-// ARCHITECTURE.md lists the types that can grow.
+// Other programs may name all fields. A new setting is a field of `RunSpec`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Test {
     /// The version of this format: 1.

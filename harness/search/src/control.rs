@@ -12,7 +12,7 @@ use crate::{
     runner::{Observer, RunEvent, SetupProgress},
     shrink::cut::{beginning_before, retained},
     store::{RunDir, replace_json},
-    test::{KeepData, Test},
+    test::{KeepData, RunSpec, Test},
     verdict::{Evidence, Gap, GapKind, Harm, Trouble, TroubleKind, Weight, has_outcome},
 };
 use std::{
@@ -35,10 +35,10 @@ type Ended = Result<(Results, RunDir), Failure>;
 /// # Errors
 /// Those of `run`, and a mistake in the set-up.
 pub async fn run<F: Future<Output = Ended>>(
-    test: Test,
+    test: RunSpec,
     faults: Vec<PlannedFault>,
     observer: Option<Arc<dyn Observer>>,
-    run: impl Fn(Test, Vec<PlannedFault>, Option<Arc<dyn Observer>>) -> F,
+    run: impl Fn(RunSpec, Vec<PlannedFault>, Option<Arc<dyn Observer>>) -> F,
 ) -> Ended {
     let tell = |event| observer.iter().for_each(|observer| observer.observe(&event));
     let until_verdict = observer.clone().map(|observer| Arc::new(UntilVerdict(observer)) as Arc<dyn Observer>);
@@ -59,7 +59,7 @@ pub async fn run<F: Future<Output = Ended>>(
     let overdue = evidence.overdue_commands();
     if !overdue.is_empty() {
         tell(RunEvent::Warning(OVERDUE.to_owned()));
-        let (control, _) = plan(Test { pacing: None, ..test }, &[], u64::MAX, &folder);
+        let (control, _) = plan(test.with(|base| Test { pacing: None, ..base }), &[], u64::MAX, &folder);
         let out = control.out.clone();
         let ended = run(control, Vec::new(), None).await;
         overdue.iter().for_each(|command| judge_hang(command, &ended, &mut evidence, &mut results));
@@ -78,18 +78,18 @@ pub async fn run<F: Future<Output = Ended>>(
 }
 
 /// The control run keeps upgrades, actions and changes of members, because only they start their programs.
-fn plan(test: Test, faults: &[PlannedFault], failure_ns: u64, folder: &RunDir) -> (Test, Vec<PlannedFault>) {
+fn plan(test: RunSpec, faults: &[PlannedFault], failure_ns: u64, folder: &RunDir) -> (RunSpec, Vec<PlannedFault>) {
     let length = Duration::from_nanos(failure_ns) + MARGIN;
     let kept = retained(faults, |position| faults[position].kind.needs.starts_programs());
-    let control = Test {
+    let control = test.with(|base| Test {
         time_limit_ms: test.time_limit_ms.min(length.as_millis() as u64),
         end_after_faults_ms: None,
         fail_fast: false,
         keep_data: KeepData::Always,
         walk: None,
         out: folder.path().join("control"),
-        ..test
-    };
+        ..base
+    });
     (control, beginning_before(&kept, length))
 }
 

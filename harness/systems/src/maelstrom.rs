@@ -1,17 +1,16 @@
 //! Programs that were written for Maelstrom: nodes that exchange lines of JSON on their standard input and output.
 
 use crate::{
-    client::{Client, ClientSpec, DataType, resp::RespMapping},
+    client::{Client, ClientSpec, DataType, OperationKind, resp::RespMapping},
     lock,
     net::{Pipes, Post},
     protocol::program::PipedClient,
     shell::quote,
     store::RunDir,
-    system::{BoxFuture, NodeSpec, NodeStatus, Profile, System},
-    test::{Maelstrom, NetworkKind, RaftSettings, Test},
+    system::{BoxFuture, Capabilities, NodeSpec, NodeStatus, Profile, Startup, System, SystemSpec},
+    test::{Maelstrom, NetworkKind, RaftSettings, RunSpec},
 };
 use std::{
-    collections::BTreeSet,
     fs::File,
     io::{self, Read},
     net::SocketAddr,
@@ -29,7 +28,7 @@ const START_LIMIT: Duration = Duration::from_secs(10);
 const START_LIMIT_PER_NODE: Duration = Duration::from_secs(1);
 
 pub struct MaelstromSystem {
-    name: String,
+    spec: SystemSpec,
     settings: Maelstrom,
     /// The folder in which the files of the command are looked up.
     folder: PathBuf,
@@ -39,7 +38,12 @@ pub struct MaelstromSystem {
 
 impl MaelstromSystem {
     pub fn new(name: impl Into<String>, settings: Maelstrom, folder: impl Into<PathBuf>) -> MaelstromSystem {
-        MaelstromSystem { name: name.into(), settings, folder: folder.into(), raft: None, post: Mutex::default() }
+        let spec = SystemSpec {
+            program_names: settings.command.iter().filter(|word| !word.starts_with('-')).cloned().collect(),
+            maelstrom: Some(settings.clone()),
+            ..SystemSpec::new(name, "nodes that speak Maelstrom's protocol", &[])
+        };
+        MaelstromSystem { spec, settings, folder: folder.into(), raft: None, post: Mutex::default() }
     }
 
     /// Takes the table `[raft]` of the system's file. Without it, the messages show whether the nodes speak Raft.
@@ -86,15 +90,11 @@ impl MaelstromSystem {
 }
 
 impl System for MaelstromSystem {
-    fn name(&self) -> &str {
-        &self.name
+    fn spec(&self) -> &SystemSpec {
+        &self.spec
     }
 
-    fn summary(&self) -> &'static str {
-        "nodes that speak Maelstrom's protocol"
-    }
-
-    fn profile(&self, test: &Test) -> Option<Profile> {
+    fn profile(&self, test: &RunSpec) -> Profile {
         let Maelstrom { names, fail_over, start_limit, .. } = &self.settings;
         let raft = self.raft.clone().unwrap_or(RaftSettings { is_guessed: true, ..RaftSettings::default() }).if_on();
         let profile = Profile {
@@ -110,20 +110,12 @@ impl System for MaelstromSystem {
             short_timeout: Duration::from_millis(test.operation_timeout_ms),
             ..Profile::new(test, fail_over.map_or(FAIL_OVER, |limit| limit.0))
         };
-        Some(profile.starting_within(start_limit.map(|limit| limit.0)))
-    }
-
-    fn maelstrom(&self) -> Option<&Maelstrom> {
-        Some(&self.settings)
-    }
-
-    fn use_pipes(&self, post: Post) {
-        *lock(&self.post) = Some(post);
+        profile.starting_within(start_limit.map(|limit| limit.0))
     }
 
     /// All nodes run in one folder, as in Maelstrom. It is new in each run, so words that name files become absolute paths.
     /// Maelstrom does that only to the program.
-    fn command(&self, test: &Test, node: &NodeSpec) -> Command {
+    fn command(&self, test: &RunSpec, node: &NodeSpec) -> Command {
         let mut words = self.settings.command.iter().enumerate().map(|(position, word)| {
             let may_be_file = position == 0 || !self.settings.as_maelstrom;
             let file = Some(self.folder.join(word)).filter(|file| may_be_file && file.is_file());
@@ -132,10 +124,6 @@ impl System for MaelstromSystem {
         let mut command = Command::new(words.next().unwrap_or_default());
         command.args(words).current_dir(RunDir::of_node_data(&node.data).node_data(&test.node_names()[0]));
         command
-    }
-
-    fn program_names(&self) -> BTreeSet<String> {
-        self.settings.command.iter().filter(|word| !word.starts_with('-')).cloned().collect()
     }
 
     fn status(&self, client: SocketAddr, _: Duration) -> BoxFuture<'static, io::Result<NodeStatus>> {
@@ -151,7 +139,17 @@ impl System for MaelstromSystem {
         Box::new(PipedClient { post, spec })
     }
 
-    fn offers(&self, data: DataType, _: &str) -> bool {
-        data == self.data()
+    fn offers(&self, kind: OperationKind, _function: &str) -> bool {
+        kind == OperationKind::Data(self.data())
+    }
+
+    fn capabilities(&self) -> Capabilities<'_> {
+        Capabilities { startup: self, ..Capabilities::default() }
+    }
+}
+
+impl Startup for MaelstromSystem {
+    fn use_pipes(&self, post: Post) {
+        *lock(&self.post) = Some(post);
     }
 }

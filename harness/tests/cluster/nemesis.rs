@@ -16,7 +16,10 @@ use whitewater_engine::{
     nemesis::{Aim, FAMILIES, Family, Parameters, PlannedFault, Sink, Target, Wait, plan, run},
     net::grudge::Shape,
 };
-use whitewater_model::history::{Effect, Fault, Link, ProcessState};
+use whitewater_model::{
+    history::{Effect, Fault, Link, ProcessState},
+    test::Test,
+};
 
 /// A sink that records every report.
 #[derive(Default)]
@@ -260,7 +263,7 @@ async fn a_fault_waits_while_another_has_killed_everybody() {
 async fn a_drawn_plan_runs_to_its_end_and_leaves_a_healthy_cluster() {
     let (cluster, _directory) = start(TestSystem { leader: Some("n1"), ..TestSystem::default() }, 5).await;
     let test = test(5, &["partition", "kill", "pause"]);
-    let plan = plan(&whitewater_model::test::Test { time_limit_ms: 3000, nemesis_interval_ms: 300, ..test });
+    let plan = plan(&test.with(|base| Test { time_limit_ms: 3000, nemesis_interval_ms: 300, ..base }));
     assert!(plan.len() >= 15, "{} faults", plan.len());
     let (told, stop) = (Told::default(), watch::Sender::new(false));
     let faults = run(plan.clone(), &cluster, Instant::now(), stop.subscribe(), &told).await;

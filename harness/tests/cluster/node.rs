@@ -5,12 +5,13 @@ use std::{
     io::{self, Read, Write},
     net::{SocketAddr, TcpListener, TcpStream},
     process::Command,
+    sync::LazyLock,
     thread,
     time::Duration,
 };
 use tokio::io::AsyncReadExt;
-use whitewater_engine::system::{BoxFuture, NodeSpec, NodeStatus, Profile, System};
-use whitewater_model::test::Test;
+use whitewater_engine::system::{BoxFuture, Capabilities, NodeSpec, NodeStatus, Profile, Startup, System, SystemSpec};
+use whitewater_model::test::{RunSpec, Test};
 
 /// The environment variable that makes this program a node. Its value is the node's name.
 const NAME: &str = "WHITEWATER_TEST_NODE";
@@ -36,16 +37,26 @@ pub struct TestSystem {
     pub oddity: Oddity,
 }
 
+impl Startup for TestSystem {
+    fn other_commands(&self, _: &RunSpec, _: &NodeSpec) -> Vec<(String, Command)> {
+        let mut command = Command::new("sh");
+        command.args(["-c", "echo begins; while sleep 1; do :; done"]);
+        if self.oddity == Oddity::HasTwoProcesses { vec![("helper".to_owned(), command)] } else { Vec::new() }
+    }
+}
+
 impl System for TestSystem {
-    fn name(&self) -> &'static str {
-        "test"
+    fn spec(&self) -> &SystemSpec {
+        static SPEC: LazyLock<SystemSpec> =
+            LazyLock::new(|| SystemSpec::new("test", "nodes that do nothing but send", &[]));
+        &SPEC
     }
 
-    fn summary(&self) -> &'static str {
-        "nodes that do nothing but send"
+    fn capabilities(&self) -> Capabilities<'_> {
+        Capabilities { startup: self, ..Capabilities::default() }
     }
 
-    fn command(&self, _: &Test, node: &NodeSpec) -> Command {
+    fn command(&self, _: &RunSpec, node: &NodeSpec) -> Command {
         let program = std::env::current_exe().expect("the name of this program");
         let mut command = if self.oddity == Oddity::IgnoresSigterm {
             // If a shell ignores a signal, the program that replaces the shell ignores it too.
@@ -68,18 +79,12 @@ impl System for TestSystem {
         command
     }
 
-    fn other_commands(&self, _: &Test, _: &NodeSpec) -> Vec<(String, Command)> {
-        let mut command = Command::new("sh");
-        command.args(["-c", "echo begins; while sleep 1; do :; done"]);
-        if self.oddity == Oddity::HasTwoProcesses { vec![("helper".to_owned(), command)] } else { Vec::new() }
-    }
-
     /// On a busy machine, a slow answer must not count as none.
-    fn profile(&self, test: &Test) -> Option<Profile> {
+    fn profile(&self, test: &RunSpec) -> Profile {
         let mut profile = Profile::new(test, test.fail_over());
         profile.status_time = Duration::from_secs(30);
         profile.start_limit = Duration::from_secs(60);
-        Some(profile)
+        profile
     }
 
     fn status(&self, client: SocketAddr, _: Duration) -> BoxFuture<'static, io::Result<NodeStatus>> {
@@ -92,9 +97,9 @@ impl System for TestSystem {
 }
 
 /// Returns the parameters of a test with such nodes.
-pub fn test(nodes: usize, nemesis: &[&str]) -> Test {
+pub fn test(nodes: usize, nemesis: &[&str]) -> RunSpec {
     let nemesis = nemesis.iter().map(|name| (*name).to_owned()).collect();
-    Test { nemesis, nodes, concurrency: 1, rate: None, recovery_ms: 1000, seed: 1, ..Test::example() }
+    RunSpec::new(Test { nemesis, nodes, concurrency: 1, rate: None, recovery_ms: 1000, seed: 1, ..Test::example() })
 }
 
 /// Not a test, but the code of a node, which runs when this program is started as one.

@@ -1,4 +1,10 @@
 use super::server::{Act, Place, endpoints, places, send};
+use harness::{
+    client::{Command, DataType, Endpoint, ReadConsistency, Reply},
+    runner::{Clients, Clock, Counts, wait_for_service},
+    system::{BoxFuture, NodeSpec, NodeStatus, System},
+    workload::Workload,
+};
 use serde_json::json;
 use std::{
     collections::BTreeMap,
@@ -12,12 +18,6 @@ use std::{
     time::Duration,
 };
 use tokio::sync::watch;
-use whitewater_engine::{
-    client::{Command, DataType, Endpoint, ReadConsistency, Reply},
-    runner::{Clients, Clock, Counts, wait_for_service},
-    system::{BoxFuture, NodeSpec, NodeStatus, System},
-    workload::Workload,
-};
 use whitewater_model::{
     checker::Checker,
     generator::{Generator, Invocation, Next, Sequence, TimeLimit},

@@ -5,7 +5,7 @@ mod row;
 pub use row::{Row, table};
 
 use crate::{
-    TestOptions,
+    Options, TestOptions,
     recipe::{Recipe, recipes},
     recorded::Recorded,
 };
@@ -112,10 +112,10 @@ fn replays(recipe: &Recipe, found: &[Outcome], times: u32) -> Result<Vec<Proposa
 ///
 /// # Errors
 /// If the recipe of the bug is invalid.
-pub fn blind_options(bug: &str) -> Result<TestOptions, String> {
+pub fn blind_options(bug: &str) -> Result<Options, String> {
     let recipe = recipes().into_iter().find(|recipe| recipe.bug == bug);
-    let given = TestOptions::parse(&recipe.map(|recipe| recipe.options).unwrap_or_default())?;
+    let given = Options::parse(&recipe.map(|recipe| recipe.options).unwrap_or_default())?;
     // These two are promises of the system, which its user knows. All other options of the recipe stay unknown.
     let promises = given.only(|name| ["reads", "max_elections"].contains(&name));
-    Ok(TestOptions { bug: Some(vec![bug.to_owned()]), fail_fast: true, ..promises })
+    Ok(promises.with(|base| TestOptions { bug: Some(vec![bug.to_owned()]), fail_fast: true, ..base }))
 }

@@ -14,7 +14,7 @@ use whitewater_model::{
     },
     exit::Exit,
     store::{RunDir, read_history, read_json},
-    test::Test,
+    test::RunSpec,
     verdict::Reason,
 };
 
@@ -24,7 +24,7 @@ pub fn judge(path: &Path, other: Option<Promise>, limits: Limits) -> Result<Summ
     let run = RunDir::new(path);
     let test =
         fs::read(run.test()).map_err(|error| refuse(format!("it is not the folder of a run: test.json: {error}")))?;
-    let mut test: Test = serde_json::from_slice(&test).map_err(|error| refuse(format!("test.json: {error}")))?;
+    let mut test: RunSpec = serde_json::from_slice(&test).map_err(|error| refuse(format!("test.json: {error}")))?;
     let name = other.map(Promise::name).or(test.consistency.as_deref());
     test.consistency = name.map(|name| promise::chosen(&test.workload, name)).transpose().map_err(refuse)?;
     let workload = promise::workload(&test)

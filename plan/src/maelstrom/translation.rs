@@ -1,7 +1,7 @@
 //! Turns the options of Maelstrom into a system file, and into a test of that system.
 
 use super::{models::Demand, options::NodeTestOptions};
-use crate::{TestOptions, config::Span, registry};
+use crate::{Options, TestOptions, config::Span, registry};
 use std::{
     collections::BTreeMap,
     fs::{self, File},
@@ -16,7 +16,7 @@ use whitewater_engine::{
 use whitewater_model::{
     seed,
     store::read_text,
-    test::{Limits, Maelstrom, Printed, Test},
+    test::{Limits, Maelstrom, Printed, RunSpec},
 };
 use whitewater_systems::maelstrom::MaelstromSystem;
 
@@ -31,7 +31,7 @@ impl NodeTestOptions {
     ///
     /// # Errors
     /// If an option is invalid. The error is a sentence that names it.
-    pub fn plan(&self, seed: Option<u64>) -> Result<(Test, Vec<PlannedFault>), String> {
+    pub fn plan(&self, seed: Option<u64>) -> Result<(RunSpec, Vec<PlannedFault>), String> {
         let settings = self.settings()?;
         let nodes =
             if settings.names.is_empty() { self.node_count.map_or(0, usize::from) } else { settings.names.len() };
@@ -39,7 +39,7 @@ impl NodeTestOptions {
         let has_models = self.has_transactions() && !self.consistency_models.is_empty();
         let nemesis = Vec::from_iter(self.nemesis.iter().map(|name| name.trim().to_owned()));
         let none = || vec![registry::NONE.to_owned()];
-        let (mut test, mut faults) = crate::plan(&TestOptions {
+        let (mut test, mut faults) = crate::plan(&Options::new(TestOptions {
             system: Some(file.display().to_string()),
             consistency: has_models.then_some(self.demand()?.promise.name().to_owned()),
             nemesis: Some(if nemesis.is_empty() { none() } else { nemesis }),
@@ -52,7 +52,7 @@ impl NodeTestOptions {
             deterministic: self.own.deterministic,
             out: Some(self.own.out.clone()),
             ..TestOptions::default()
-        })?;
+        }))?;
         test.rate = Some(self.rate);
         test.maelstrom.iter_mut().for_each(|nodes| nodes.printed = settings.printed);
         for (number, fault) in faults.iter_mut().filter(|fault| Purpose::Cut.weight(fault.kind) > 0.0).enumerate() {

@@ -1,11 +1,13 @@
 //! The trials that a search draws with the real planner.
 
 use super::*;
+use crate::Options;
 use std::collections::BTreeSet;
+use whitewater_model::test::RunSpec;
 use whitewater_search::search::{Measurements, State, Trial};
 
 fn space(options: &str) -> Space {
-    variants(&TestOptions::parse(options).expect("options")).expect("a space").spaces.remove(0)
+    variants(&Options::parse(options).expect("options")).expect("a space").spaces.remove(0)
 }
 
 fn draw(space: &Space, seed: u64, avoided: &[String]) -> Trial {
@@ -29,7 +31,7 @@ fn trials(options: &str, avoided: &[String]) -> Vec<Trial> {
     (0..100).map(|seed| draw(&space, seed, avoided)).collect()
 }
 
-fn different<T: Ord>(trials: &[Trial], of: impl Fn(&Test) -> T) -> BTreeSet<T> {
+fn different<T: Ord>(trials: &[Trial], of: impl Fn(&RunSpec) -> T) -> BTreeSet<T> {
     trials.iter().map(|trial| of(&trial.test)).collect()
 }
 
@@ -84,7 +86,10 @@ fn trials_stay_within_the_promises_and_do_not_depend_on_a_bug() {
     );
     for (with, without) in trials("--bug stale-read", &[]).into_iter().zip(trials("", &[])) {
         assert_eq!(with.faults, without.faults);
-        assert_eq!(Test { bugs: Vec::new(), reproduce: without.test.reproduce.clone(), ..with.test }, without.test);
+        assert_eq!(
+            with.test.with(|base| Test { bugs: Vec::new(), reproduce: without.test.reproduce.clone(), ..base }),
+            without.test
+        );
     }
 }
 
@@ -98,7 +103,7 @@ fn of_file(options: &str) -> Result<Variants, String> {
                     cluster = {}\n\
                     weak.test.consistency = 'read-committed'";
     fs::write(&file, text).expect("a file");
-    let variants = variants(&TestOptions::parse(&format!("--system {} {options}", file.display()))?);
+    let variants = variants(&Options::parse(&format!("--system {} {options}", file.display()))?);
     // No draw reads the file again.
     folder.close().expect("it is removed");
     variants.inspect(|variants| (0..60).for_each(|seed| check(variants, seed)))
@@ -151,16 +156,17 @@ fn a_variant_that_the_options_do_not_fit_is_left_out_with_the_reason() {
 
 #[test]
 fn the_file_of_a_trial_repeats_it() {
-    let options = TestOptions::parse("--nemesis kill,partition").expect("options");
+    let options = Options::parse("--nemesis kill,partition").expect("options");
     let planner = VariantPlanner { planner: Rc::new(Planner::new(&options).expect("a planner")), variant: None };
     let Trial { test, faults, .. } = draw(&space("--nemesis kill,partition"), 1, &[]);
     let round = Round { faults, length: Duration::from_millis(test.time_limit_ms) };
     let file = tempfile::NamedTempFile::new().expect("a file");
     fs::write(&file, search::Planner::test_file(&planner, "a comment", &test, (&round, 1)).expect("a text"))
         .expect("room");
-    let options = TestOptions { schedule: Some(file.path().to_owned()), ..TestOptions::default() };
+    let options = Options::new(TestOptions { schedule: Some(file.path().to_owned()), ..TestOptions::default() });
     let (again, faults) = crate::plan(&options).expect("a plan");
     assert_eq!(faults, round.faults);
-    let load = |test: Test| (test.workload, test.nodes, test.concurrency, test.rate, test.operation_timeout_ms);
+    let load =
+        |test: RunSpec| (test.workload.clone(), test.nodes, test.concurrency, test.rate, test.operation_timeout_ms);
     assert_eq!(load(again), load(test));
 }

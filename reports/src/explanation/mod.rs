@@ -292,13 +292,13 @@ pub fn with_records<T>(run: &Run, moments: &[u64], explain: impl FnOnce(&Records
         None => run.lanes.iter().map(|lane| lane.node.clone()).collect(),
     };
     let logs: Vec<NodeLog> = run.lanes.iter().filter_map(|lane| log(&lane.node)).collect();
-    let voters = run.test.as_ref().map_or_else(|| nodes.clone(), Test::first_nodes);
+    let voters = run.test.as_deref().map_or_else(|| nodes.clone(), Test::first_nodes);
     let Run { faults, lanes, lives, operations, .. } = run;
-    let fail_over = run.test.as_ref().map_or_else(|| Test::example().fail_over(), Test::fail_over);
+    let fail_over = run.test.as_deref().map_or_else(|| Test::example().fail_over(), Test::fail_over);
     let are_nodes_assumed = run.test.as_ref().and_then(|test| test.clients).is_some_and(|it| it.are_nodes_assumed);
-    let conventions = run.test.as_ref().map(Test::conventions).unwrap_or_default();
+    let conventions = run.test.as_deref().map(Test::conventions).unwrap_or_default();
     let is_weak = |test: &Test| test.workload == "broadcast" || test.consistency.as_deref() == Some("eventual");
-    let needs_majority = conventions.needs_majority.unwrap_or(!run.test.as_ref().is_some_and(is_weak));
+    let needs_majority = conventions.needs_majority.unwrap_or(!run.test.as_deref().is_some_and(is_weak));
     // A client program need not name the node with an error. The history then has the one that it was to use.
     let are_error_nodes_assumed = conventions.has_client_programs && are_redirected(operations);
     let (nodes, voters, logs) = (&nodes, &voters, &logs);

@@ -19,14 +19,14 @@ use whitewater_engine::{
 use whitewater_model::{
     checker::Results,
     store::{RunDir, read_json},
-    test::{SystemFile, Test},
+    test::{RunSpec, SystemFile, Test},
 };
 
 const BUDGET: Duration = Duration::from_secs(120);
 
 pub struct Replays {
     pub run: RunDir,
-    pub test: Test,
+    pub test: RunSpec,
     pub faults: Vec<PlannedFault>,
     pub record: Record,
     pub results: Results,
@@ -62,11 +62,14 @@ impl Replays {
     }
 
     /// Returns `None` if the budget ends first.
-    pub fn simulate(&self, start: impl FnOnce(Test) -> Result<Simulated, Failure>) -> Result<Option<Replay>, Failure> {
+    pub fn simulate(
+        &self,
+        start: impl FnOnce(RunSpec) -> Result<Simulated, Failure>,
+    ) -> Result<Option<Replay>, Failure> {
         // A timeline may have secrets.
         let private = std::os::unix::fs::PermissionsExt::from_mode(0o700);
         let folder = tempfile::Builder::new().permissions(private).tempdir().map_err(Failure::machine)?;
-        let test = Test { out: folder.path().to_owned(), ..self.test.clone() };
+        let test = self.test.with(|base| Test { out: folder.path().to_owned(), ..base });
         let ended = interruptible(async |interrupt| {
             let mut simulated = start(test)?;
             let followed = tokio::time::timeout(self.time_left(), simulated.follow(&[], interrupt)).await;
@@ -86,7 +89,7 @@ pub fn check_interruption() -> Result<(), Failure> {
 
 /// A replay starts the programs that the files of the run name, so a stranger's run needs the user's consent.
 fn check_origin(run: &RunDir, recorded: &Recorded) -> Result<(), Failure> {
-    let made_on = read_json::<Test>(&run.test()).map_err(Failure::bad_input)?.host;
+    let made_on = read_json::<RunSpec>(&run.test()).map_err(Failure::bad_input)?.base.host;
     let is_at_hand = |file: &SystemFile| fs::read_to_string(&file.path).is_ok_and(|text| text == file.text);
     if made_on != recorded.test.host || !recorded.test.system_file.iter().all(is_at_hand) {
         return Err(Failure::bad_input(

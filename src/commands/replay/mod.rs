@@ -24,7 +24,7 @@ use whitewater_model::{
     checker::Results,
     shell::quote,
     store::RunDir,
-    test::{Packing, Test},
+    test::{Packing, RunSpec, Test},
     verdict::{Accusation, Evidence},
 };
 use whitewater_search::{
@@ -100,19 +100,19 @@ pub fn run(options: &ReplayOptions) -> Result<Exit, Failure> {
 
 /// The size of the environment can decide when a garbage collector runs, so a replay may need the variables of CI even
 /// if no program uses them. A made-up value can make a program fail, so it is used only if a trial with it is exact.
-pub fn with_placeholders_if_exact(test: Test, faults: &[PlannedFault], recorded: &Recorded) -> Test {
+pub fn with_placeholders_if_exact(test: RunSpec, faults: &[PlannedFault], recorded: &Recorded) -> RunSpec {
     let Some(earlier) = Record::read(&RunDir::new(&recorded.folder)).ok().filter(Record::has_unset_variables) else {
         return test;
     };
     eprintln!("some variables of the run are not set here; trying whether it repeats with made-up values");
     let is_exact = |bytes: &usize| {
         let Ok(out) = tempfile::tempdir() else { return false };
-        let trial = Test { out: out.path().to_owned(), placeholder_bytes: Some(*bytes), ..test.clone() };
+        let trial = test.with(|base| Test { out: out.path().to_owned(), placeholder_bytes: Some(*bytes), ..base });
         let record = pack::simulate(trial, faults).ok().and_then(|run| Record::read(&run).ok());
         record.is_some_and(|record| record.repeats(&earlier, None).is_ok())
     };
     let placeholder_bytes = PLACEHOLDER_BYTES.into_iter().take_while(|_| !is_interrupted()).find(is_exact);
-    Test { placeholder_bytes, ..test }
+    test.with(|base| Test { placeholder_bytes, ..base })
 }
 
 fn has_usable_pack(run: &RunDir) -> bool {
@@ -157,7 +157,7 @@ fn try_other_seeds(series: &mut Series, mut proposal: Proposal, before: &Expecte
 }
 
 /// Returns the test and the faults to replay, and the recorded run.
-fn recorded(options: &ReplayOptions) -> Result<(Test, Vec<PlannedFault>, Recorded), String> {
+fn recorded(options: &ReplayOptions) -> Result<(RunSpec, Vec<PlannedFault>, Recorded), String> {
     let mut recorded = Recorded::read(&options.run, options.out.as_deref())?;
     let run = RunDir::new(&recorded.folder);
     let is_packed = has_usable_pack(&run);

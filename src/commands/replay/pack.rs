@@ -11,7 +11,7 @@ use whitewater_engine::{
 use whitewater_model::{
     shell::{from_here, quote},
     store::RunDir,
-    test::{Packing, Test},
+    test::{Packing, RunSpec, Test},
     words::count,
 };
 
@@ -40,7 +40,7 @@ pub fn pack(recorded: &Recorded, holder: &Path) -> Result<(), Failure> {
     let test = super::with_placeholders_if_exact(test, &faults, recorded);
     let out = tempfile::Builder::new().prefix(".packing").tempdir_in(holder).map_err(Failure::machine)?;
     let repeat = |packing: Packing| {
-        let test = Test { out: out.path().to_owned(), packing, ..test.clone() };
+        let test = test.with(|base| Test { out: out.path().to_owned(), packing, ..base });
         simulate(test, &faults)
     };
     let replay = repeat(Packing::Collects)?;
@@ -72,7 +72,7 @@ pub fn pack(recorded: &Recorded, holder: &Path) -> Result<(), Failure> {
 }
 
 /// Returns the folder of a simulation that has come to its end.
-pub(super) fn simulate(test: Test, faults: &[PlannedFault]) -> Result<RunDir, Failure> {
+pub(super) fn simulate(test: RunSpec, faults: &[PlannedFault]) -> Result<RunDir, Failure> {
     interruptible(async |interrupt| {
         let is_collecting = test.packing == Packing::Collects;
         let mut simulated = Simulated::start(test, faults, None)?;

@@ -21,10 +21,10 @@ use whitewater_model::{
     shell::quote,
     span::Span,
     store::{RunDir, SOCKETS},
-    test::Test,
+    test::{RunSpec, Test},
 };
 
-pub fn run((test, faults): (Test, Vec<PlannedFault>), recorded: &Recorded, time: Span) -> Result<Exit, Failure> {
+pub fn run((test, faults): (RunSpec, Vec<PlannedFault>), recorded: &Recorded, time: Span) -> Result<Exit, Failure> {
     if !test.deterministic {
         return Err(Failure::bad_input(
             "--stop-at needs a run of `test --deterministic`, because no other run repeats exactly",
@@ -34,7 +34,7 @@ pub fn run((test, faults): (Test, Vec<PlannedFault>), recorded: &Recorded, time:
     let epoch = recorded.results().map_err(Failure::bad_input)?.epoch;
     // The stopped run is never judged, so it gets no folder among the others.
     let out = tempfile::tempdir().map_err(Failure::machine)?;
-    let test = Test { out: out.path().to_owned(), ..test };
+    let test = test.with(|base| Test { out: out.path().to_owned(), ..base });
     let sockets = out.path().join(SOCKETS);
     DirBuilder::new().mode(0o700).create(&sockets).map_err(Failure::machine)?;
     eprintln!("replaying until {time}");

@@ -9,7 +9,7 @@ use super::{
     print,
 };
 use crate::{Failure, cli::UpOptions, exit::Exit};
-use plan::{TestOptions, system_file};
+use plan::{Options, TestOptions, system_file};
 use requests::Requests;
 pub use requests::{CONTROL, Reply};
 use std::{
@@ -31,6 +31,7 @@ use whitewater_engine::{
     nemesis::{equipment, run_requested, suitable},
     system::{Profile, System, missing},
 };
+use whitewater_model::test::RunSpec;
 use whitewater_model::{
     disk, machine,
     shell::quote,
@@ -41,7 +42,7 @@ use whitewater_model::{
 /// Starts a cluster, and removes it when the user interrupts the program.
 pub fn run(options: &UpOptions) -> Result<Exit, Failure> {
     let (test, system) = test(options).map_err(Failure::bad_input)?;
-    if let Some(missing) = missing(system.programs(), &test) {
+    if let Some(missing) = missing(system.spec().programs, &test) {
         return Err(Failure::bad_input(missing));
     }
     let has_sandbox = test.network == NetworkKind::Sandbox;
@@ -63,10 +64,18 @@ pub fn run(options: &UpOptions) -> Result<Exit, Failure> {
 }
 
 /// Returns a test whose cluster can have every fault that its system and this machine allow.
-fn test(options: &UpOptions) -> Result<(Test, Arc<dyn System>), String> {
+fn test(options: &UpOptions) -> Result<(RunSpec, Arc<dyn System>), String> {
     let UpOptions { system, variant, binary, nodes, network, bug, out } = options.clone();
-    let test =
-        plan::test(&TestOptions { system, variant, binary, nodes, network, bug, out, ..TestOptions::default() })?;
+    let test = plan::test(&Options::new(TestOptions {
+        system,
+        variant,
+        binary,
+        nodes,
+        network,
+        bug,
+        out,
+        ..TestOptions::default()
+    }))?;
     let Profile { has_addresses, nodes_noun, .. } = system_file::profile(&test)?;
     if !has_addresses {
         return Err(format!("`up` cannot start {nodes_noun}: they have no address at which a client could reach them"));
@@ -74,12 +83,16 @@ fn test(options: &UpOptions) -> Result<(Test, Arc<dyn System>), String> {
     let system = system_file::system(&test)?;
     let can_serve_disks = File::options().read(true).write(true).open(disk::DEVICE).is_ok();
     let families = suitable(&*system).into_iter().filter(|family| can_serve_disks || !family.uses(Equipment::Disks));
-    let test = Test { nemesis: families.map(|family| family.name.to_owned()).collect(), swarm: false, ..test };
-    Ok((Test { equipment: equipment(&test), ..test }, system))
+    let test = test.with(|base| Test {
+        nemesis: families.map(|family| family.name.to_owned()).collect(),
+        swarm: false,
+        ..base
+    });
+    Ok((test.with(|base| Test { equipment: equipment(&test), ..base }), system))
 }
 
 async fn keep_up(
-    test: &Test,
+    test: &RunSpec,
     system: Arc<dyn System>,
     folder: &Path,
     ports: Vec<TcpListener>,

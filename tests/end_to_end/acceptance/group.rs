@@ -19,7 +19,7 @@ use whitewater_model::{
     history::Link,
     outcome::CallError,
     store::RunDir,
-    test::Test,
+    test::{RunSpec, Test},
 };
 use whitewater_systems::raft::RaftSystem;
 
@@ -39,8 +39,8 @@ pub struct Group {
 }
 
 /// Returns the plan of a test with this cluster.
-fn test(nodes: usize, snapshot_bytes: u64, out: &Path) -> Test {
-    Test {
+fn test(nodes: usize, snapshot_bytes: u64, out: &Path) -> RunSpec {
+    RunSpec::new(Test {
         nodes,
         concurrency: 1,
         rate: None,
@@ -51,7 +51,7 @@ fn test(nodes: usize, snapshot_bytes: u64, out: &Path) -> Test {
         out: out.to_owned(),
         program: env!("CARGO_BIN_EXE_whitewater").into(),
         ..Test::example()
-    }
+    })
 }
 
 impl Group {
@@ -66,7 +66,7 @@ impl Group {
     }
 
     /// Starts the nodes of a test whose settings `change` modifies.
-    pub async fn with(nodes: usize, change: impl FnOnce(&mut Test)) -> Group {
+    pub async fn with(nodes: usize, change: impl FnOnce(&mut RunSpec)) -> Group {
         let folder = crate::folder_in_memory();
         let mut test = test(nodes, 1 << 30, folder.path());
         change(&mut test);

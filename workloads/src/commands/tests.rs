@@ -1,6 +1,9 @@
 use super::*;
 use std::collections::BTreeSet;
-use whitewater_model::history::{EventType, Process};
+use whitewater_model::{
+    history::{EventType, Process},
+    test::{RunSpec, Test},
+};
 
 #[test]
 fn each_command_runs_only_beside_those_that_its_name_allows() {
@@ -8,7 +11,7 @@ fn each_command_runs_only_beside_those_that_its_name_allows() {
     let workload = CommandFiles(Commands { folder: "/".into(), names: names.map(str::to_owned).into() });
     let (mut pairs, mut runs) = (BTreeSet::new(), BTreeSet::new());
     for seed in 0..50 {
-        let test = Test { seed, rate: None, ..Test::example() };
+        let test = RunSpec::new(Test { seed, rate: None, ..Test::example() });
         let (mut generator, mut rng) = (workload.generator(&test), seed::rng(seed, "ends"));
         let (mut running, mut started) = (Vec::<String>::new(), String::new());
         for _ in 0..300 {

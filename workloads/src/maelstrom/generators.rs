@@ -8,7 +8,7 @@ use whitewater_model::{
     generator::{Generator, Invocation, Next},
     history::{Event, EventType, Process, ProcessId},
     seed::rng,
-    test::Test,
+    test::RunSpec,
 };
 
 /// The number of different values in `lin-kv`.
@@ -46,12 +46,12 @@ pub(super) struct Constant {
 }
 
 impl Constant {
-    pub fn echo(test: &Test) -> Constant {
+    pub fn echo(test: &RunSpec) -> Constant {
         let value = |rng: &mut Xoshiro256PlusPlus| format!("Please echo {}", rng.random_range(0..128)).into();
         Constant { rng: rng(test.seed, "echo"), f: "echo", value }
     }
 
-    pub fn generate(test: &Test) -> Constant {
+    pub fn generate(test: &RunSpec) -> Constant {
         Constant { f: "generate", value: |_| Value::Null, ..Constant::echo(test) }
     }
 }
@@ -73,7 +73,7 @@ pub(super) struct Registers {
 }
 
 impl Registers {
-    pub fn new(test: &Test) -> Registers {
+    pub fn new(test: &RunSpec) -> Registers {
         let (nodes, clients) = (test.nodes, test.concurrency);
         let keys = Keys::of(test, (clients / (2 * nodes)).max(1)).retiring_after(OPERATIONS_PER_REGISTER);
         Registers { rng: rng(test.seed, "register"), keys, nodes, clients, has_swapped: false }
@@ -121,7 +121,7 @@ pub(super) struct Transactions {
 }
 
 impl Transactions {
-    pub fn new(test: &Test, write: &'static str, seeks_cycles: bool) -> Transactions {
+    pub fn new(test: &RunSpec, write: &'static str, seeks_cycles: bool) -> Transactions {
         let steps_max = test.conventions().transaction_steps_max;
         let (rng, keys) = (rng(test.seed, "transactions"), Keys::shaped(test));
         Transactions { rng, keys, write, steps_max, seeks_cycles, second: None }
@@ -167,7 +167,7 @@ pub(super) struct Logs {
 }
 
 impl Logs {
-    pub fn new(test: &Test) -> Logs {
+    pub fn new(test: &RunSpec) -> Logs {
         let (consumers, unseen) = Default::default();
         Logs { rng: rng(test.seed, "kafka"), keys: Keys::shaped(test), consumers, unseen }
     }

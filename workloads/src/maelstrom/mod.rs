@@ -8,11 +8,14 @@ mod tests;
 
 use anomalies::Forbidding;
 use generators::{Constant, Logs, Registers, Transactions};
-use whitewater_engine::{client::DataType, workload::Workload};
+use whitewater_engine::{
+    client::{DataType, OperationKind},
+    workload::Workload,
+};
 use whitewater_model::{
     checker::{Checker, Durability, WriteCycles, transactions::KeyType},
     generator::Generator,
-    test::Test,
+    test::RunSpec,
 };
 
 /// The checkers of a workload, with the requests of Maelstrom.
@@ -23,7 +26,7 @@ pub struct AsMaelstrom {
 
 impl AsMaelstrom {
     /// Returns the workload as this test runs it.
-    pub fn if_asked(workload: Box<dyn Workload>, test: &Test) -> Box<dyn Workload> {
+    pub fn if_asked(workload: Box<dyn Workload>, test: &RunSpec) -> Box<dyn Workload> {
         match test.maelstrom.as_ref().filter(|nodes| nodes.as_maelstrom) {
             Some(nodes) => Box::new(AsMaelstrom { workload, forbidden_anomalies: nodes.forbidden_anomalies.clone() }),
             None => workload,
@@ -41,12 +44,12 @@ impl Workload for AsMaelstrom {
         self.workload.name()
     }
 
-    fn data(&self) -> DataType {
-        self.workload.data()
+    fn kind(&self) -> OperationKind {
+        self.workload.kind()
     }
 
-    fn generator(&self, test: &Test) -> Box<dyn Generator> {
-        match self.data() {
+    fn generator(&self, test: &RunSpec) -> Box<dyn Generator> {
+        match self.kind().data() {
             DataType::Echo => Box::new(Constant::echo(test)),
             DataType::UniqueIds => Box::new(Constant::generate(test)),
             DataType::Register => Box::new(Registers::new(test)),
@@ -58,7 +61,7 @@ impl Workload for AsMaelstrom {
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        let kind = if self.data() == DataType::ListAppend { KeyType::ListAppend } else { KeyType::RwRegister };
+        let kind = if self.kind().data() == DataType::ListAppend { KeyType::ListAppend } else { KeyType::RwRegister };
         let forbidding = |checker: Box<dyn Checker>| match self.forbidden_anomalies.clone() {
             anomalies if anomalies.is_empty() => checker,
             anomalies => Box::new(Forbidding { checker, kind, anomalies }),

@@ -9,15 +9,15 @@ use whitewater_model::{
     },
     generator::{Invocation, Next},
     history::{Event, EventType, Process, pair},
-    test::Maelstrom,
+    test::{Maelstrom, RunSpec, Test},
 };
 
 const REQUESTS: u64 = 6000;
 
-fn test(forbidden: &[&str]) -> Test {
+fn test(forbidden: &[&str]) -> RunSpec {
     let forbidden_anomalies = forbidden.iter().map(|name| (*name).to_owned()).collect();
     let nodes = Maelstrom { as_maelstrom: true, forbidden_anomalies, ..Maelstrom::default() };
-    Test { maelstrom: Some(Box::new(nodes)), nodes: 2, concurrency: 4, ..Test::example() }
+    RunSpec::new(Test { maelstrom: Some(Box::new(nodes)), nodes: 2, concurrency: 4, ..Test::example() })
 }
 
 /// Returns the requests of four clients, and the number of the final ones.

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use whitewater_model::{
     history::Process,
     outcome::{CallError, Completion},
-    test::Pacing,
+    test::{Pacing, RunSpec, Test},
 };
 
 const MILLISECOND: u64 = 1_000_000;
@@ -65,7 +65,7 @@ fn the_last_writes_before_a_fail_over_are_not_all_overwritten() {
         operations.iter().map(|(invocation, _)| invocation.value[0].to_string()).collect()
     };
     for (pacing, is_preserved) in [(Some(Pacing::Open), true), (None, false)] {
-        let mut generator = RegisterGenerator::new(&Test { pacing, ..test(1) });
+        let mut generator = RegisterGenerator::new(&test(1).with(|base| Test { pacing, ..base }));
         let before = run(&mut generator, 50);
         let (read, _) = before.iter().find(|(invocation, _)| invocation.f == READ).expect("a read");
         generator.complete(&event(read, Completion::error(read.value.clone(), &CallError::Timeout), 0));
@@ -206,11 +206,11 @@ fn final_reads_are_bounded_and_spread_over_the_whole_run() {
 
 #[test]
 fn a_key_is_not_overwritten_after_an_outage() {
-    let mut generator = RegisterGenerator::new(&Test::example());
+    let mut generator = RegisterGenerator::new(&RunSpec::example());
     let keys =
         |operations: Vec<(Invocation, _)>| BTreeSet::from_iter(operations.iter().map(|it| it.0.value[0].to_string()));
     let before = keys(run(&mut generator, 30));
-    for _ in 0..Test::example().concurrency {
+    for _ in 0..RunSpec::example().concurrency {
         let read = Invocation::new(READ, json!(["k1", null]));
         let failure = Completion::error(read.value.clone(), &CallError::Unclear("lost".to_owned()));
         generator.complete(&event(&read, failure, 0));

@@ -1,13 +1,17 @@
 //! Compares the checker's verdicts and cores with the oracle's.
 
-use super::oracle::{Deed, Fact, fact, orderable, without_phantoms};
-use super::random::{Random, Shape, mismatch, play, shape};
+use super::{
+    oracle::{Deed, Fact, fact, orderable, without_phantoms},
+    random::{Random, Shape, mismatch, play, shape},
+};
 use serde_json::Value;
 use std::collections::BTreeSet;
-use whitewater_checker::history::Operation;
-use whitewater_checker::linearizability::{Found, KeyVerdict, certify, search};
-use whitewater_checker::objects::{CasRegister, Model, Object, OpKind};
-use whitewater_checker::{Budget, Linearizability, Verdict, Violation, Witness};
+use whitewater_checker::{
+    Budget, Linearizability, Verdict, Violation, Witness,
+    history::Operation,
+    linearizability::{Found, KeyVerdict, certify, search},
+    objects::{CasRegister, Model, OpKind},
+};
 
 #[derive(Debug, Default)]
 struct Tally {

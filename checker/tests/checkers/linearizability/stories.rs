@@ -2,10 +2,12 @@
 
 use super::random::operation;
 use serde_json::{Value, json};
-use whitewater_checker::history::{Operation, Outcome};
-use whitewater_checker::linearizability::{Found, KeyVerdict, search};
-use whitewater_checker::objects::{CasRegister, Object};
-use whitewater_checker::{Budget, Checker, Linearizability, Record, Verdict, Violation, Witness};
+use whitewater_checker::{
+    Budget, Checker, Linearizability, Record, Verdict, Violation, Witness,
+    history::{Operation, Outcome},
+    linearizability::{Found, KeyVerdict, search},
+    objects::CasRegister,
+};
 
 /// Builds a history from lines of `(process, f, argument, answer, call, return)`. The answer `"?"` stands for an
 /// unknown outcome, and `{"met": value}` for a compare-and-set that failed because it found this value.

@@ -1,11 +1,15 @@
 //! Compares the engine for unique values with the search and the oracle.
 
-use super::oracle::{fact, orderable};
-use super::random::{Random, Shape, play};
+use super::{
+    oracle::{fact, orderable},
+    random::{Random, Shape, play},
+};
 use serde_json::Value;
-use whitewater_checker::Budget;
-use whitewater_checker::linearizability::{Answer, Checkable, Found, certify, relevant, search};
-use whitewater_checker::objects::{CasRegister, Entry, Object, RegisterOp};
+use whitewater_checker::{
+    Budget,
+    linearizability::{Answer, Checkable, Found, certify, relevant, search},
+    objects::{CasRegister, Entry, RegisterOp},
+};
 
 #[derive(Debug, Default)]
 struct Tally {

@@ -5,12 +5,14 @@
 mod connection;
 pub mod data;
 mod host_names;
+mod kind;
 pub mod resp;
 
 pub use connection::{Connection, ConnectionClient};
 pub use connection::{connect, is_quiet, send};
 pub use data::{DataType, EXPIRED, ReadConsistency};
 pub use host_names::HostNames;
+pub use kind::OperationKind;
 pub use resp::{Command, Garbled, Reply, ReplyReader, RespClient};
 
 use crate::{

@@ -11,7 +11,7 @@ use std::{collections::BTreeMap, io, sync::Arc};
 use tokio::{task::spawn_blocking, time::timeout};
 
 pub(super) fn is_needed(system: &dyn System, test: &Test) -> bool {
-    let has_own_faults = system.inner_faults().is_some_and(|faults| faults.has(NodePart::Clock));
+    let has_own_faults = system.capabilities().inner_faults.is_some_and(|faults| faults.has(NodePart::Clock));
     !has_own_faults && test.has(Equipment::Clocks)
 }
 
@@ -43,7 +43,7 @@ impl Cluster {
 
     /// Returns by how many µs the time that a node reports differs from the true one, if it reports any.
     async fn reported_us(&self, node: &str) -> Option<i64> {
-        let time = self.system.time(self.control_address(node))?;
+        let time = self.system.capabilities().inspector.time(self.control_address(node))?;
         let before_ns = clock::wall_ns();
         let shown = timeout(self.status_timeout(), time).await.ok()?.ok()?;
         Some(clock::deviation_ns(before_ns, shown.as_nanos() as i64, clock::wall_ns()) / 1000)

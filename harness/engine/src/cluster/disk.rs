@@ -28,7 +28,7 @@ impl Cluster {
     pub(super) fn begin_setup(&self, spec: &NodeSpec) {
         let is_first = self.take_erased(&spec.name) || self.state(&spec.name) == ProcessState::NotStarted;
         if let Some(disk) = self.disk(&spec.name).filter(|_| is_first) {
-            match self.system.setup_mark(&self.test, spec) {
+            match self.system.capabilities().startup.setup_mark(&self.test, spec) {
                 Some(mark) => disk.set_up_until(mark),
                 None => disk.sync_all(),
             }
@@ -37,7 +37,7 @@ impl Cluster {
 }
 
 pub(super) fn is_needed(system: &dyn System, test: &Test) -> bool {
-    let has_own_faults = system.inner_faults().is_some_and(|faults| faults.has(NodePart::Disk));
+    let has_own_faults = system.capabilities().inner_faults.is_some_and(|faults| faults.has(NodePart::Disk));
     !has_own_faults && (test.awaits_files || test.has(Equipment::Disks))
 }
 

@@ -35,20 +35,20 @@ impl Cluster {
     pub(super) fn examine_end(&self, end: ProcessEnd, is_changing: bool, is_damaged: bool) -> NodeEnd {
         let ProcessEnd { pid, exit, was_asked_to_end, was_failure_expected } = end;
         let UnexpectedExit { node, status, last_output, noticed } = exit;
-        let rules = self.system.log_rules();
-        let is_announced =
-            self.system.has_announced_stop(&node, &last_output) && !has_panicked(status, &last_output, &rules);
+        let rules = &self.system.spec().log_rules;
+        let is_announced = self.system.capabilities().inspector.has_announced_stop(rules, &node, &last_output)
+            && !has_panicked(status, &last_output, rules);
         let conditions = [
             (Rule::AskedToStop, was_asked_to_end),
             (Rule::OwnDisk, was_failure_expected && status.code().is_some_and(|code| code != 0)),
             (Rule::Membership, is_changing),
             // A system whose files are known has to refuse them in its own way.
-            (Rule::DamagedFile, is_damaged && self.system.data_files().is_none()),
+            (Rule::DamagedFile, is_damaged && self.system.capabilities().data_files.is_none()),
             (Rule::Announced, is_announced),
-            (Rule::Supervised, self.system.is_supervised(self.test.role_name(&node))),
+            (Rule::Supervised, self.system.spec().role(Some(self.test.role_name(&node))).is_supervised),
             (Rule::DiskError, self.has_disk_error(&node)),
         ];
-        let facts = EndFacts::new(Manner::of(status, guest::has_bad_access(pid), &last_output, &rules), conditions);
+        let facts = EndFacts::new(Manner::of(status, guest::has_bad_access(pid), &last_output, rules), conditions);
         NodeEnd { node, pid, noticed, status: Some(status), last_output, facts }
     }
 

@@ -12,7 +12,7 @@ const POLL: Duration = Duration::from_millis(100);
 
 impl Cluster {
     fn all_failed_starts(&self) -> impl Iterator<Item = &FailedStarts> {
-        self.world.failed_starts().into_iter().chain(self.system.failed_starts())
+        self.world.failed_starts().into_iter().chain(self.system.capabilities().user_programs.failed_starts())
     }
 
     /// Returns the first program of the user that could not start. Its end is not among the unexpected ones.

@@ -29,7 +29,8 @@ impl Cluster {
     pub(crate) async fn erase(&self, node: &str) -> Result<(), WorldError> {
         let (_dead_already, spec) = (self.kill(node).await, self.spec(node));
         self.prepare_data(spec)?;
-        let remove_mark = |()| self.system.setup_mark(&self.test, spec).map_or(Ok(()), fs::remove_file);
+        let remove_mark =
+            |()| self.system.capabilities().startup.setup_mark(&self.test, spec).map_or(Ok(()), fs::remove_file);
         match empty_folder(&spec.data, &[]).and_then(remove_mark) {
             Err(source) if source.kind() != io::ErrorKind::NotFound => {
                 return Err(WorldError::File { node: node.to_owned(), path: spec.data.clone(), source });
@@ -48,7 +49,7 @@ impl Cluster {
         change: &Change<'_>,
         timeout: Duration,
     ) -> Result<(), String> {
-        let members = self.system.membership().ok_or("the members of this system cannot be changed")?;
+        let members = self.system.capabilities().membership.ok_or("the members of this system cannot be changed")?;
         let answer = members.change(self.control_address(node), change, timeout).await;
         if let (Change::Remove(removed), Err(_)) = (change, &answer) {
             lock(&self.joiners).doubtful.insert((*removed).to_owned());

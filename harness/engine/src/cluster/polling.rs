@@ -30,7 +30,9 @@ impl Cluster {
         let address = self.control_address(node);
         let slot = Arc::clone(lock(&self.pollers).entry(node.to_owned()).or_default());
         let kept = lock(&slot).take();
-        let Some(mut poller) = kept.or_else(|| self.system.status_poller(address)) else { return self.status(address) };
+        let Some(mut poller) = kept.or_else(|| self.system.capabilities().inspector.status_poller(address)) else {
+            return self.status(address);
+        };
         let limit = self.status_timeout();
         self.in_time(Box::pin(async move {
             let status = poller.poll(limit).await?;

@@ -135,7 +135,7 @@ impl Cluster {
 
     /// Frees a node from its votes and acknowledgements so far. A system whose files are known promises to notice damage.
     pub(super) fn excuse_promises(&self, node: &str) {
-        if let Some(monitor) = self.monitor().filter(|_| self.system.data_files().is_none()) {
+        if let Some(monitor) = self.monitor().filter(|_| self.system.capabilities().data_files.is_none()) {
             monitor.note_data_loss(node);
         }
     }
@@ -205,7 +205,7 @@ impl Cluster {
 
     /// Returns how long a node stays down that has stopped so often in a row. A supervisor waits longer each time.
     fn pause_after(&self, node: &str, stops: u32) -> Duration {
-        let backs_off = stops > 1 && self.system.is_supervised(self.test.role_name(node));
+        let backs_off = stops > 1 && self.system.spec().role(Some(self.test.role_name(node))).is_supervised;
         let longest = (Duration::from_millis(self.test.recovery_ms) / 8).max(ANNOUNCED_PAUSE);
         if backs_off { longest.min(ANNOUNCED_PAUSE * stops) } else { ANNOUNCED_PAUSE }
     }

@@ -6,7 +6,7 @@ use crate::{
     clock,
     net::grudge::Shape,
     system::{InnerFaults, NodePart, Profile, System},
-    test::{Equipment, NetworkKind, Test},
+    test::{Equipment, NetworkKind, RunSpec, Test},
 };
 
 /// The requirement of a kind of faults.
@@ -84,9 +84,9 @@ impl Need {
 
     /// Returns whether a system meets the requirement. In a sandbox, the harness changes the clocks and serves the
     /// disks of all systems that cannot inject their faults.
-    fn is_met(self, system: &dyn System, test: &Test) -> bool {
+    fn is_met(self, system: &dyn System, test: &RunSpec) -> bool {
         let is_in_sandbox = test.network == NetworkKind::Sandbox;
-        let has = |part| system.inner_faults().is_some_and(|faults: &dyn InnerFaults| faults.has(part));
+        let has = |part| system.capabilities().inner_faults.is_some_and(|faults: &dyn InnerFaults| faults.has(part));
         match self {
             Need::Processes => true,
             Need::ClientLinks => Profile::flags_of(system).has_server,
@@ -97,15 +97,15 @@ impl Need {
             }
             Need::Rate => test.rate.is_some_and(|rate| rate > 0.0) && test.commands.is_none(),
             Need::Links => Profile::flags_of(system).has_links,
-            Need::Members => system.membership().is_some(),
-            Need::Transfer => system.membership().is_some_and(|members| members.can_transfer()),
-            Need::Actions => !system.actions().is_empty(),
+            Need::Members => system.capabilities().membership.is_some(),
+            Need::Transfer => system.capabilities().membership.is_some_and(|members| members.can_transfer()),
+            Need::Actions => !system.spec().actions.is_empty(),
             Need::Clock => is_in_sandbox && clock::IS_SUPPORTED || has(NodePart::Clock),
             Need::Disk | Need::Power => is_in_sandbox || has(NodePart::Disk),
             Need::CrashPoints => has(NodePart::Steps),
             Need::ServedDisk => is_in_sandbox && !has(NodePart::Disk),
-            Need::DataFiles => system.data_files().is_some(),
-            Need::UnknownFiles => system.data_files().is_none(),
+            Need::DataFiles => system.capabilities().data_files.is_some(),
+            Need::UnknownFiles => system.capabilities().data_files.is_none(),
         }
     }
 }
@@ -113,50 +113,51 @@ impl Need {
 /// Returns the usual families of which this system can have faults.
 pub fn suitable(system: &dyn System) -> Vec<&'static Family> {
     let profile = Profile::flags_of(system);
-    let test = Test { network: profile.network.unwrap_or_default(), ..Test::default() };
+    let test = RunSpec::new(Test { network: profile.network.unwrap_or_default(), ..Test::default() });
     let is_met =
         |kind: &&FaultKind| is_suitable(kind, system, &test) && (profile.has_server || !kind.traits.is_for_servers);
     usual_families().filter(|family| family.kinds.iter().any(is_met)).collect()
 }
 
 /// Returns whether the user has named each nemesis of a test, and not chosen `all` or `swarm`.
-pub(crate) fn are_named(test: &Test, system: &dyn System) -> bool {
+pub(crate) fn are_named(test: &RunSpec, system: &dyn System) -> bool {
     let mut demanded = suitable(system).into_iter().filter(|family| !family.kinds[0].traits.is_added_later);
     let has_all_suitable = demanded.all(|family| test.nemesis.iter().any(|name| name == family.name));
     !(test.swarm || are_all(&test.nemesis) || has_all_suitable)
 }
 
 /// Returns whether this system can have faults of a kind in this test.
-pub fn is_suitable(kind: &FaultKind, system: &dyn System, test: &Test) -> bool {
+pub fn is_suitable(kind: &FaultKind, system: &dyn System, test: &RunSpec) -> bool {
     kind.needs.is_met(system, test)
         && (kind.traits.message_fate.is_none() || can_await_messages(test))
         && !lacks_target(kind, system, test)
 }
 
 /// Returns whether the role of the test, or the dependencies of the system, leave no node for a kind of fault.
-fn lacks_target(kind: &FaultKind, system: &dyn System, test: &Test) -> bool {
+fn lacks_target(kind: &FaultKind, system: &dyn System, test: &RunSpec) -> bool {
     match kind.needs {
         Need::Members | Need::Transfer => !test.aims_at(None),
-        Need::Actions => !system.actions().iter().any(|action| test.aims_at(action.role.as_deref())),
+        Need::Actions => !system.spec().actions.iter().any(|action| test.aims_at(action.role.as_deref())),
         _ if kind.is_invasive() => {
-            system.is_dependency(None) && system.roles().iter().all(|role| system.is_dependency(Some(&role.name)))
+            system.spec().first_role.is_dependency
+                && system.spec().roles.iter().all(|role| system.spec().role(Some(&role.name)).is_dependency)
         }
         _ => false,
     }
 }
 
-fn can_await_messages(test: &Test) -> bool {
+fn can_await_messages(test: &RunSpec) -> bool {
     test.deterministic && test.network == NetworkKind::Sandbox
 }
 
-fn can_await_files(system: &dyn System, test: &Test) -> bool {
+fn can_await_files(system: &dyn System, test: &RunSpec) -> bool {
     Need::ServedDisk.is_met(system, test)
 }
 
 /// Returns why this system cannot have all faults of a plan in this test, if there is a reason.
-pub fn refusal(faults: &[PlannedFault], system: &dyn System, test: &Test) -> Option<String> {
-    let name = system.name();
-    let profile = Profile::of(system, test);
+pub fn refusal(faults: &[PlannedFault], system: &dyn System, test: &RunSpec) -> Option<String> {
+    let name = &system.spec().name;
+    let profile = system.profile(test);
     let mut kinds = faults.iter().map(|fault| fault.kind);
     if let Some(fault) = faults.iter().find(|fault| fault.awaits_message()).filter(|_| !can_await_messages(test)) {
         let needs = "waiting for a message needs --deterministic and --network sandbox";
@@ -204,6 +205,7 @@ pub fn for_schedule(faults: &[PlannedFault], system: &dyn System) -> Vec<Planned
 /// Returns why this system cannot have all faults of a schedule that its user has written, if there is a reason.
 pub fn refusal_of_schedule(faults: &[PlannedFault], system: &dyn System) -> Option<String> {
     let is_refused = faults.iter().zip(for_schedule(faults, system)).any(|(fault, allowed)| fault.aim != allowed.aim);
-    is_refused
-        .then(|| format!("{} cannot have faults that hit the leader: its nodes do not say who leads", system.name()))
+    is_refused.then(|| {
+        format!("{} cannot have faults that hit the leader: its nodes do not say who leads", system.spec().name)
+    })
 }

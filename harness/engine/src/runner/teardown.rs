@@ -29,14 +29,14 @@ pub(super) async fn stop(cluster: &Cluster, run: &RunDir, results: &mut Results,
         let judged = assertions::judge(&collector.so_far(), &record);
         add_new(checker::assertions::NAME, judged.unwrap_or_default(), results, evidence);
     }
-    let rules = cluster.system().log_rules();
+    let rules = &cluster.system().spec().log_rules;
     // This also completes the files with the output.
     let failure = rules.has_violations().then(|| cluster.own_failures()).and_then(|all| all.into_iter().next());
     if let Some(failure) = failure {
         let topic = Topic::OutputAtFinalStop;
         evidence.gaps.extend(evidence.troubles.is_empty().then(|| Gap::skipped(topic, &format!(": {failure}"))));
     } else if rules.has_violations() && !evidence.is_interrupted {
-        let judged = logs::judge(&rules, run, cluster.nodes(), &mut Evidence::default());
+        let judged = logs::judge(rules, run, cluster.nodes(), &mut Evidence::default());
         add_new(LOGS, judged.unwrap_or_default(), results, evidence);
     }
     before != (evidence.accusations.len(), evidence.gaps.len(), evidence.ends.len())

@@ -25,7 +25,7 @@ use crate::{
     points::Recorder,
     store::RunDir,
     system::{LogRules, System},
-    test::{KeepData, NetworkKind, Pacing, Test},
+    test::{KeepData, NetworkKind, Pacing, RunSpec},
     verdict::{Evidence, Harm, Trouble},
     workload::Workload,
     world::WorldError,
@@ -53,7 +53,7 @@ pub(super) const INTERRUPTED_RECOVERY_MAX: Duration = Duration::from_secs(3);
 /// If the system lacks what the workload or a fault needs, or if the harness or the machine fails before or after the
 /// workload. The nodes are stopped in that case, too.
 pub async fn run(
-    mut test: Test,
+    mut test: RunSpec,
     system: Arc<dyn System>,
     workload: Box<dyn Workload>,
     plan: Vec<PlannedFault>,
@@ -76,7 +76,7 @@ pub async fn run(
         directory: run.path().to_path_buf(),
         time_limit: Duration::from_millis(test.time_limit_ms),
     });
-    let rules = system.log_rules();
+    let rules = system.spec().log_rules.clone();
     let results = match Box::pin(begin(&test, system, workload.into(), plan, &run, &watchers, interrupt)).await {
         Ok(Some(results)) => Ok(results),
         Ok(None) => never_begun(&test, &run, &rules),
@@ -96,7 +96,7 @@ pub async fn run(
 /// Runs all phases from the start of the first node to the end of the last one. Returns `None` if the run is interrupted
 /// while the nodes start.
 async fn begin(
-    test: &Test,
+    test: &RunSpec,
     system: Arc<dyn System>,
     workload: Arc<dyn Workload>,
     plan: Vec<PlannedFault>,
@@ -177,14 +177,14 @@ fn not_started(error: WorldError) -> RunError {
 }
 
 /// Saves and returns the results of a run that was interrupted while its nodes started.
-fn never_begun(test: &Test, run: &RunDir, rules: &LogRules) -> Result<Results, RunError> {
+fn never_begun(test: &RunSpec, run: &RunDir, rules: &LogRules) -> Result<Results, RunError> {
     let evidence = Evidence { is_interrupted: true, ..Evidence::default() };
     let results = salvage(test, run, rules, evidence).map_err(|error| RunError::Io { path: run.results(), error })?;
     Ok(results.expect("an interrupted run has results"))
 }
 
 /// Returns the results of a run that has failed, if its programs have reported a violation before.
-fn despite(error: RunError, test: &Test, run: &RunDir, rules: &LogRules) -> Result<Results, RunError> {
+fn despite(error: RunError, test: &RunSpec, run: &RunDir, rules: &LogRules) -> Result<Results, RunError> {
     let rules = match error {
         RunError::Refused(_) | RunError::Deleted { .. } => return Err(error),
         // The end and the output of a node that cannot start, or that detaches, tell of a mistake in the set-up.
@@ -202,7 +202,7 @@ fn despite(error: RunError, test: &Test, run: &RunDir, rules: &LogRules) -> Resu
 
 /// The data that all phases of a run use.
 pub(super) struct TestRun<'a> {
-    pub(super) test: &'a Test,
+    pub(super) test: &'a RunSpec,
     pub(super) system: &'a Arc<dyn System>,
     pub(super) workload: Arc<dyn Workload>,
     pub(super) cluster: &'a Cluster,

@@ -6,7 +6,7 @@ use crate::{
     nemesis::PlannedFault,
     runner::{Observer, RunEvent, SetupProgress},
     store::read_json,
-    test::Test,
+    test::RunSpec,
 };
 use std::{path::Path, sync::Arc, time::Instant};
 
@@ -32,7 +32,7 @@ impl Observer for Forwarder {
 /// # Errors
 /// If this process is not in a simulation.
 pub fn inside(
-    run: impl FnOnce(Test, Vec<PlannedFault>, Arc<dyn Observer>) -> Result<(), Failure>,
+    run: impl FnOnce(RunSpec, Vec<PlannedFault>, Arc<dyn Observer>) -> Result<(), Failure>,
 ) -> Result<Exit, Failure> {
     if !simulator::guest::is_inside() {
         return Err(Failure::bad_input("this command is a part of `test --deterministic`".to_owned()));

@@ -4,14 +4,14 @@ use super::{PROGRAM, RUNS};
 use crate::{
     marks::Marks,
     nemesis::{self, PlannedFault, ScheduledFault},
-    test::{Printed, Test},
+    test::{Printed, RunSpec, Test},
 };
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, path::PathBuf};
 
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Job {
-    pub test: Test,
+    pub test: RunSpec,
     /// The faults as they were planned. `schedule.json` has the times that they had in the end.
     faults: Vec<ScheduledFault>,
     // These parts of a test are not in its JSON.
@@ -28,10 +28,10 @@ pub struct Job {
 }
 
 impl Job {
-    pub fn new(test: &Test, faults: &[PlannedFault]) -> Job {
+    pub fn new(test: &RunSpec, faults: &[PlannedFault]) -> Job {
         let inside = Test { out: RUNS.into(), program: PROGRAM.into(), ..Test::default() };
         Job {
-            test: test.clone().placed_as(&inside),
+            test: test.with(|base| base.placed_as(&inside)),
             faults: faults.iter().map(ScheduledFault::of).collect(),
             system_text: test.system_file.as_ref().map(|file| file.text.clone()).unwrap_or_default(),
             awaits_files: test.awaits_files,
@@ -44,16 +44,16 @@ impl Job {
     }
 
     /// Returns the job without all that cues tell the runner later.
-    pub fn before_cues(test: &Test, faults: &[PlannedFault]) -> Job {
+    pub fn before_cues(test: &RunSpec, faults: &[PlannedFault]) -> Job {
         let equipment = &test.equipment | &nemesis::equipment(test);
         let awaits_files = test.awaits_files || faults.iter().any(PlannedFault::awaits_file);
         let (nemesis, time_limit_ms, later_seed) = Default::default();
-        Job::new(&Test { equipment, awaits_files, nemesis, time_limit_ms, later_seed, ..test.clone() }, &[])
+        Job::new(&test.with(|base| Test { equipment, awaits_files, nemesis, time_limit_ms, later_seed, ..base }), &[])
     }
 
-    pub fn open(&self) -> Result<(Test, Vec<PlannedFault>), String> {
+    pub fn open(&self) -> Result<(RunSpec, Vec<PlannedFault>), String> {
         let Job { awaits_files, notes_events, later_seed, .. } = *self;
-        let mut test = Test { awaits_files, notes_events, later_seed, ..self.test.clone() };
+        let mut test = self.test.with(|base| Test { awaits_files, notes_events, later_seed, ..base });
         test.system_file.iter_mut().for_each(|file| file.text.clone_from(&self.system_text));
         test.set_printed(self.printed);
         test.second_mounts.clone_from(&self.second_mounts);

@@ -12,7 +12,7 @@ use crate::{
     simulation::Request,
     store::{RunDir, read_json, save_json},
     system::LogRules,
-    test::{Pacing, Test},
+    test::{Pacing, RunSpec, Test},
     verdict::{Evidence, Harm, Trouble, TroubleKind},
 };
 use nix::{
@@ -40,7 +40,7 @@ use tokio::{
 /// # Errors
 /// If the test is refused, or if the harness, the simulator or the machine fails.
 pub async fn run(
-    test: Test,
+    test: RunSpec,
     faults: &[PlannedFault],
     observers: &[Arc<dyn Observer>],
     interrupt: watch::Receiver<bool>,
@@ -53,7 +53,7 @@ pub async fn run(
 /// # Errors
 /// As for [`run`].
 pub async fn run_with_rules(
-    test: Test,
+    test: RunSpec,
     rules: &LogRules,
     faults: &[PlannedFault],
     observers: &[Arc<dyn Observer>],
@@ -62,9 +62,9 @@ pub async fn run_with_rules(
     let mut simulated = Simulated::start(test, faults, None)?;
     let followed = simulated.follow(observers, interrupt).await;
     let run = simulated.run.clone();
-    if let Ok(mut observed) = read_json::<Test>(&run.test()) {
+    if let Ok(mut observed) = read_json::<RunSpec>(&run.test()) {
         observed.time_limit_ms = observed.time_limit_ms.max(simulated.test.time_limit_ms);
-        let observed = observed.placed_as(&simulated.test).with_paths_of(&simulated.test);
+        let observed = observed.with(|base| base.placed_as(&simulated.test).with_paths_of(&simulated.test));
         save_json(&run.test(), &observed).map_err(|error| unsaved(&run, &error))?;
     }
     // The copy of the simulation may have other paths.
@@ -78,7 +78,7 @@ pub async fn run_with_rules(
     Ok((results, run))
 }
 
-fn save_system_file(test: &Test, run: &RunDir) -> io::Result<()> {
+fn save_system_file(test: &RunSpec, run: &RunDir) -> io::Result<()> {
     test.system_file.iter().try_for_each(|file| fs::write(run.system_file(), &file.text))
 }
 
@@ -88,7 +88,7 @@ fn unsaved(run: &RunDir, error: &io::Error) -> Failure {
 
 /// A simulation. Dropping it ends all its processes.
 pub struct Simulated {
-    test: Test,
+    test: RunSpec,
     pub run: RunDir,
     project: Option<Project>,
     /// The run's folder in the simulation, once the runner has accepted the test.
@@ -106,7 +106,7 @@ impl Simulated {
     ///
     /// # Errors
     /// If the run's folder cannot be written, or the program cannot be started.
-    pub fn start(test: Test, faults: &[PlannedFault], stop_at_ns: Option<u64>) -> Result<Simulated, Failure> {
+    pub fn start(test: RunSpec, faults: &[PlannedFault], stop_at_ns: Option<u64>) -> Result<Simulated, Failure> {
         Simulated::start_with(test, faults, stop_at_ns, |_| ())
     }
 
@@ -115,7 +115,7 @@ impl Simulated {
     /// # Errors
     /// As for [`Simulated::start`].
     #[doc(hidden)]
-    pub fn start_keeping(test: Test, faults: &[PlannedFault], keeping: &Keeping) -> Result<Simulated, Failure> {
+    pub fn start_keeping(test: RunSpec, faults: &[PlannedFault], keeping: &Keeping) -> Result<Simulated, Failure> {
         Simulated::start_with(test, faults, None, |record| record.keeping = Some(keeping.clone()))
     }
 
@@ -123,17 +123,17 @@ impl Simulated {
     ///
     /// # Errors
     /// As for [`Simulated::start`].
-    pub fn start_recording(test: Test, faults: &[PlannedFault], request: Request) -> Result<Simulated, Failure> {
+    pub fn start_recording(test: RunSpec, faults: &[PlannedFault], request: Request) -> Result<Simulated, Failure> {
         Simulated::start_with(test, faults, None, |record| record.timeline = Some(request))
     }
 
     fn start_with(
-        test: Test,
+        test: RunSpec,
         faults: &[PlannedFault],
         stop_at_ns: Option<u64>,
         adjust: impl FnOnce(&mut Record),
     ) -> Result<Simulated, Failure> {
-        let test = test.completed();
+        let test = test.with(Test::completed);
         let mut record = Record::new(&test, faults).map_err(Failure::bad_input)?;
         adjust(&mut record);
         let run = RunDir::create(&test, SystemTime::now()).map_err(|error| unsaved(&RunDir::new(&test.out), &error))?;

@@ -7,7 +7,7 @@ use crate::{
     program,
     simulation::Request,
     store::{RunDir, read_json},
-    test::{Packing, Test, User},
+    test::{Packing, RunSpec, Test, User},
 };
 use nix::sys::resource::{RLIM_INFINITY, Resource, getrlimit};
 use serde::{Deserialize, Serialize};
@@ -66,7 +66,7 @@ pub(super) enum PackStep {
 impl Record {
     /// # Errors
     /// If the test needs packed files, and their list cannot be read.
-    pub(super) fn new(test: &Test, faults: &[PlannedFault]) -> Result<Record, String> {
+    pub(super) fn new(test: &RunSpec, faults: &[PlannedFault]) -> Result<Record, String> {
         let earlier = test.replay_of.as_ref().and_then(|folder| Record::read(&RunDir::new(folder)).ok());
         let earlier_below = earlier.as_ref().map(|it| it.below_project.as_path());
         let below_project = match earlier_below {
@@ -154,10 +154,10 @@ impl Record {
     ///
     /// # Errors
     /// If this program does not know one of the faults.
-    pub fn test(&self, place: &Test) -> Result<(Test, Vec<PlannedFault>), String> {
+    pub fn test(&self, place: &RunSpec) -> Result<(RunSpec, Vec<PlannedFault>), String> {
         let (test, faults) = self.job.open()?;
         let start_time = test.start_time.or(place.start_time);
-        Ok((Test { start_time, ..test.placed_as(place).with_paths_of(place) }, faults))
+        Ok((test.with(|base| Test { start_time, ..base.placed_as(place).with_paths_of(place) }), faults))
     }
 
     /// Returns the fingerprint that this run shares with an earlier one.

@@ -8,7 +8,7 @@ use crate::{
     machine::Mend,
     mounts, output_times,
     store::{REACHED_BEFORE, RunDir, SOCKETS, read_json, save_json},
-    test::Test,
+    test::RunSpec,
     world::sandbox::{self, Obstacle},
 };
 use nix::{
@@ -153,7 +153,7 @@ fn show_host(record: &Record) -> io::Result<()> {
 }
 
 /// Returns the test with the paths that it has in the simulation.
-fn test_inside(record: &Record) -> Result<Test, String> {
+fn test_inside(record: &Record) -> Result<RunSpec, String> {
     let (mut test, _) = record.job.open()?;
     if let Some(project) = record.project() {
         test.change_paths(|path| project.inside(path));

@@ -1,13 +1,13 @@
-//! All facts about a system by which the harness, the planning and the commands decide.
+//! The flags and times of a system, which may depend on the test.
 
-use crate::test::{Conventions, NetworkKind, RaftSettings, Test};
+use super::System;
+use crate::test::{Conventions, NetworkKind, RaftSettings, RunSpec, Test};
 use std::time::Duration;
 
 /// The least time that nodes get for their first start, unless the system states a limit.
 const START_LIMIT_MIN: Duration = Duration::from_secs(20);
 
-/// The facts about a system in a test. [`Profile::of`] resolves them. Each field means only what it says: code that needs
-/// another fact gets a new method of `System`, because a new field would break programs that name them all.
+/// The facts about a system in a test. Each field means only what it says: do not infer another fact from it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Profile {
     /// The only network in which the nodes run; `None` if the user may choose. Nodes that use fixed ports, or tell each
@@ -131,19 +131,22 @@ impl Profile {
         }
     }
 
+    /// Returns a profile for a caller that has no test. Only the flags are right.
+    pub fn flags_of(system: &dyn System) -> Profile {
+        system.profile(&RunSpec::example())
+    }
+
     /// Returns whether the leader is known, or will be if the nodes turn out to speak Raft.
     pub(crate) fn may_name_leader(&self) -> bool {
         self.names_leader || self.raft.is_some()
     }
 
     /// The same for a system that runs only in the sandbox.
-    #[doc(hidden)]
     pub fn sandboxed(test: &Test, fail_over: Duration) -> Profile {
         Profile { network: Some(NetworkKind::Sandbox), ..Profile::new(test, fail_over) }
     }
 
     /// Takes over the limit for starts, if the system states one.
-    #[doc(hidden)]
     pub fn starting_within(self, stated: Option<Duration>) -> Profile {
         Profile { start_limit: stated.unwrap_or(self.start_limit), stated_start_limit: stated, ..self }
     }

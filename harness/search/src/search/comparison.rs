@@ -7,7 +7,7 @@ use crate::{
     history,
     series::{Outcome, Proposal, Series},
     store::{RunDir, replace_json},
-    test::{NetworkKind, Test},
+    test::{NetworkKind, RunSpec, Test},
     verdict::{Accusation, Evidence, Harm, Identity, Trouble, TroubleKind, has_outcome},
 };
 use std::fs;
@@ -40,16 +40,24 @@ impl Comparison {
         self.known.iter().any(|(identity, _)| identity.is_shown_by(&accusation.origin.identity))
     }
 
-    fn real(&self, test: &Test) -> Test {
-        Test { deterministic: false, later_seed: None, awaits_files: false, network: self.network, ..test.clone() }
+    fn real(&self, test: &RunSpec) -> RunSpec {
+        test.with(|base| Test {
+            deterministic: false,
+            later_seed: None,
+            awaits_files: false,
+            network: self.network,
+            ..base
+        })
     }
 
     /// Runs a test without its faults. Each simulation has its own chance, but the seed that chooses the commands stays.
-    fn run(&mut self, test: &Test, simulations: std::ops::Range<u64>, real_runs: usize) -> Vec<Run> {
-        let calm = Test { nemesis: Vec::new(), walk: None, ..test.clone() };
-        let simulated = simulations.map(|number| Test {
-            later_seed: (number > 0).then(|| (0, test.seed.wrapping_add(number << 48))),
-            ..calm.clone()
+    fn run(&mut self, test: &RunSpec, simulations: std::ops::Range<u64>, real_runs: usize) -> Vec<Run> {
+        let calm = test.with(|base| Test { nemesis: Vec::new(), walk: None, ..base });
+        let simulated = simulations.map(|number| {
+            calm.with(|base| Test {
+                later_seed: (number > 0).then(|| (0, test.seed.wrapping_add(number << 48))),
+                ..base
+            })
         });
         let real = vec![self.real(&calm); real_runs];
         let mut runs = Vec::new();
@@ -89,22 +97,22 @@ impl Run {
     }
 }
 
-fn shortened(test: &Test) -> Test {
+fn shortened(test: &RunSpec) -> RunSpec {
     let time_limit_ms =
         (first_trials::LENGTH.as_millis() as u64).min(test.time_limit_ms).max(test.election_timeout_ms_min + 1);
-    Test { time_limit_ms, nemesis: Vec::new(), ..test.clone() }
+    test.with(|base| Test { time_limit_ms, nemesis: Vec::new(), ..base })
 }
 
 impl Search<'_> {
     /// Plans a short real form of this test, because a system may fail at once if its threads run at the same time.
-    pub(super) fn plan_real_run(&mut self, test: &Test) {
+    pub(super) fn plan_real_run(&mut self, test: &RunSpec) {
         if let Some(comparison) = &mut self.comparison {
             comparison.real_run = Some(Proposal::new("trial", (comparison.real(&shortened(test)), Vec::new())));
         }
     }
 
     /// Runs a short form of this deterministic test in both ways. Returns why the search cannot trust simulations.
-    pub(super) fn compare_first(&mut self, test: &Test) -> Result<Option<String>, Failure> {
+    pub(super) fn compare_first(&mut self, test: &RunSpec) -> Result<Option<String>, Failure> {
         let Some(comparison) = &mut self.comparison else { return Ok(None) };
         let runs = comparison.run(&shortened(test), 0..1, 1);
         let mut reason = None;
@@ -154,7 +162,7 @@ impl Search<'_> {
     }
 
     /// Finds out which of the new bugs of a deterministic test are limits of the simulator.
-    fn compare(&mut self, test: &Test, mut suspects: Vec<Accusation>) -> Result<(), Failure> {
+    fn compare(&mut self, test: &RunSpec, mut suspects: Vec<Accusation>) -> Result<(), Failure> {
         let is_ended = self.is_ended();
         let Some(comparison) = self.comparison.as_mut().filter(|_| !is_ended) else { return Ok(()) };
         suspects.retain(|it| !comparison.has_compared(it));

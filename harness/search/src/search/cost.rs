@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     nemesis::{Need, PlannedFault},
-    test::Test,
+    test::RunSpec,
 };
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
@@ -73,7 +73,7 @@ fn work_per_second(rate: Option<f64>) -> f64 {
     rate.unwrap_or(SIMULATED_RATE_MAX) + 2.0 * QUIET_RATE
 }
 
-fn work(test: &Test, faults: &[PlannedFault]) -> f64 {
+fn work(test: &RunSpec, faults: &[PlannedFault]) -> f64 {
     let bursts = faults.iter().filter(|fault| fault.kind.needs == Need::Rate);
     let in_bursts: u64 =
         bursts.flat_map(|it| it.kind.parameters.iter().map(|count| it.parameters.count(count.name))).sum();
@@ -92,12 +92,12 @@ impl Costs {
         self.spent.times(work / self.work.max(1) as f64)
     }
 
-    pub fn of(&self, test: &Test, faults: &[PlannedFault]) -> Cost {
+    pub fn of(&self, test: &RunSpec, faults: &[PlannedFault]) -> Cost {
         self.start.plus(self.of_work(work(test, faults)))
     }
 
     /// Returns the length with which a test takes this wall time.
-    pub fn length_for(&self, test: &Test, wall: Duration) -> Duration {
+    pub fn length_for(&self, test: &RunSpec, wall: Duration) -> Duration {
         wall.div_f64(self.of_work(work_per_second(test.rate)).wall.max(CALL).as_secs_f64())
     }
 
@@ -117,10 +117,14 @@ impl Costs {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::test::Test;
 
     #[test]
     fn costly_faults_shorten_a_trial_and_a_costly_start_lengthens_it() {
-        let trial = Trial::new(Test { rate: Some(QUIET_RATE), time_limit_ms: 10_000, ..Test::example() }, Vec::new());
+        let trial = Trial::new(
+            RunSpec::new(Test { rate: Some(QUIET_RATE), time_limit_ms: 10_000, ..Test::example() }),
+            Vec::new(),
+        );
         let [of_faults, of_start] = [0, 80].map(|start_percent| {
             let mut costs = Costs::default();
             costs.note(&trial, Cost::of_calls(200_000), start_percent);

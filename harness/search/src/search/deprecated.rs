@@ -15,7 +15,7 @@ use crate::{
     seed,
     series::Proposal,
     symptom::Symptom,
-    test::Test,
+    test::{RunSpec, Test},
 };
 use rand::RngExt;
 use std::{path::PathBuf, time::Duration};
@@ -109,7 +109,7 @@ impl Episodes<'_> {
     /// aims faults at the events that it has seen, so `slice`, `age` and the moments have no effect.
     pub fn draw(&self, rng: &mut Rng, _: &mut Moments) -> (Vec<PlannedFault>, Duration) {
         let mut timeline = Timeline {
-            trial: Trial::new(self.test.clone(), Vec::new()),
+            trial: Trial::new(RunSpec::new(self.test.clone()), Vec::new()),
             rng: seed::rng(rng.random(), "timeline"),
             kinds: self.kinds.to_vec(),
             fail_over: self.fail_over,

@@ -11,7 +11,7 @@ use crate::{
     series::{Outcome, Proposal},
     span::Span,
     store::{RunDir, read_json},
-    test::Test,
+    test::RunSpec,
 };
 use simulator::Observations;
 use std::{fs::OpenOptions, io::Write, path::Path};
@@ -31,17 +31,17 @@ pub(super) struct Finished<'a> {
 }
 
 impl Search<'_> {
-    fn open_trial(&self, task: &Task, test: &Test) -> Option<&Open> {
+    fn open_trial(&self, task: &Task, test: &RunSpec) -> Option<&Open> {
         self.checkpoint.schedulers.get(&self.variants.of(&test.variant).id)?.open(task.number()?)
     }
 
-    fn source_of(&self, task: &Task, test: &Test) -> String {
+    fn source_of(&self, task: &Task, test: &RunSpec) -> String {
         let other = if matches!(task, Task::Measure { .. }) { CALIBRATION } else { TRIAGE };
         self.open_trial(task, test).map_or(other, |open| &open.source).to_owned()
     }
 
     /// Returns the source for which a finding of this trial counts. A confirmation counts for the trial that it repeats.
-    pub(super) fn finder_of(&self, task: &Task, test: &Test) -> String {
+    pub(super) fn finder_of(&self, task: &Task, test: &RunSpec) -> String {
         let earlier = match task {
             Task::Longer(source) => Some(source.clone()),
             Task::Confirm(state) => Some(state.source.clone()),

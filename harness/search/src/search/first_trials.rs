@@ -72,7 +72,7 @@ impl Space {
         let start_ns = (LENGTH / 2).as_nanos() as u64;
         let faults = vec![PlannedFault { start_ns, end_ns: start_ns + limit.as_nanos() as u64, ..kill }];
         // The election after this kill is no mistake of the system.
-        Ok(Trial::new(Test { elections_max: None, ..test }, faults).proposal())
+        Ok(Trial::new(test.with(|base| Test { elections_max: None, ..base }), faults).proposal())
     }
 
     /// Returns the trial that measures the greatest rate.

@@ -5,7 +5,7 @@ use super::{Search, state::Gap};
 use crate::{
     source_lines::Reached,
     store::{REACHED_BEFORE, RunDir, read_json, replace_json, save_json},
-    test::Test,
+    test::RunSpec,
 };
 use simulator::Observations;
 use std::{fs, io, path::Path, time::Duration};
@@ -39,7 +39,7 @@ impl Functions {
 
 impl Search<'_> {
     /// Lets a trial measure if there is time for that. A trial whose file cannot be written does not.
-    pub(super) fn ask_for_functions(&self, test: &Test) {
+    pub(super) fn ask_for_functions(&self, test: &RunSpec) {
         let has_time = self.functions.cost <= self.budget.start.elapsed().mul_f64(SHARE * self.jobs());
         if test.deterministic && has_time {
             let known = self.functions.reached.offsets();

@@ -2,7 +2,7 @@
 
 use crate::{
     nemesis::{PlannedFault, Round},
-    test::Test,
+    test::RunSpec,
 };
 use std::{path::Path, time::Duration};
 
@@ -11,11 +11,11 @@ pub trait Planner {
     /// Returns whether a search may vary the setting with this name. The user or the variant has chosen the others.
     fn is_free(&self, setting: &str) -> bool;
     /// Returns the test with these settings, as far as they are free, and the faults that its nemeses inject.
-    fn plan(&self, settings: Settings) -> Result<(Test, Vec<PlannedFault>), String>;
+    fn plan(&self, settings: Settings) -> Result<(RunSpec, Vec<PlannedFault>), String>;
     /// Returns the test of the run in this folder, and its faults.
-    fn recorded(&self, run: &Path) -> Result<(Test, Round), String>;
+    fn recorded(&self, run: &Path) -> Result<(RunSpec, Round), String>;
     /// Returns the text of a file that repeats a test with so many rounds. It begins with this comment.
-    fn test_file(&self, comment: &str, test: &Test, rounds: (&Round, u32)) -> Result<String, String>;
+    fn test_file(&self, comment: &str, test: &RunSpec, rounds: (&Round, u32)) -> Result<String, String>;
     /// Returns the words with which the user starts the program.
     fn start_command(&self) -> &str;
 }

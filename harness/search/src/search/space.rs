@@ -11,7 +11,7 @@ use crate::{
     points::Crash,
     seed,
     system::{NodePart, Profile, System, tests_clients},
-    test::{Equipment, NetworkKind, Test},
+    test::{Equipment, NetworkKind, RunSpec, Test},
 };
 use std::{fs::OpenOptions, path::PathBuf, sync::Arc, time::Duration};
 
@@ -29,7 +29,7 @@ pub struct Space {
     pub(super) id: u64,
     pub(super) planner: Box<dyn Planner>,
     /// The test with default settings.
-    pub usual: Test,
+    pub usual: RunSpec,
     pub system: Arc<dyn System>,
     pub workloads: Vec<String>,
     pub(super) kinds: Vec<&'static FaultKind>,
@@ -41,7 +41,7 @@ impl Space {
     /// If the test leaves nothing to search.
     pub fn new(
         planner: Box<dyn Planner>,
-        usual: Test,
+        usual: RunSpec,
         system: Arc<dyn System>,
         workloads: Vec<String>,
     ) -> Result<Space, String> {
@@ -53,13 +53,20 @@ impl Space {
         }
         let mut kinds = kinds(&usual, &*system, !planner.is_free("nemesis"))?;
         kinds.retain(|kind| kind.needs != Need::Rate || planner.is_free("rate") || !planner.is_free("nemesis"));
-        let settings =
-            Test { seed: 0, out: PathBuf::new(), reproduce: String::new(), fail_fast: false, ..usual.clone() };
-        let id = seed::derive(
-            0,
-            &format!("{settings:?} {workloads:?} {:?}", Vec::from_iter(kinds.iter().map(|it| it.name))),
-        );
-        Ok(Space { id, profile: Profile::of(&*system, &usual), planner, usual, system, workloads, kinds })
+        let settings = usual.with(|base| Test {
+            seed: 0,
+            out: PathBuf::new(),
+            reproduce: String::new(),
+            fail_fast: false,
+            ..base
+        });
+        let names = Vec::from_iter(kinds.iter().map(|kind| kind.name));
+        let mut id = seed::derive(0, &format!("{:?} {workloads:?} {names:?}", settings.base));
+        // Stored searches have this ID, so a new setting must not change it while it has its default.
+        if settings != RunSpec::new(settings.base.clone()) {
+            id = seed::derive(id, &format!("{settings:?}"));
+        }
+        Ok(Space { id, profile: system.profile(&usual), planner, usual, system, workloads, kinds })
     }
 
     pub(super) fn is_free(&self, setting: &str) -> bool {
@@ -98,7 +105,7 @@ impl Space {
 
     /// Returns whether the search tries crash points.
     pub(super) fn has_points(&self) -> bool {
-        let has_disks = !self.system.inner_faults().is_some_and(|faults| faults.has(NodePart::Disk));
+        let has_disks = !self.system.capabilities().inner_faults.is_some_and(|faults| faults.has(NodePart::Disk));
         has_disks
             && self.usual.network == NetworkKind::Sandbox
             && self.can_branch()
@@ -136,7 +143,7 @@ impl Space {
     /// Returns the actions that trials can have.
     pub(super) fn action_names(&self) -> impl Iterator<Item = String> {
         let is_allowed = self.kinds.iter().any(|kind| kind.needs == Need::Actions);
-        self.system.actions().into_iter().filter(move |_| is_allowed).map(|action| action.name)
+        self.system.spec().actions.iter().filter(move |_| is_allowed).map(|action| action.name.clone())
     }
 
     pub(super) fn kind_for_crash(&self, crash: Crash) -> Option<&'static FaultKind> {
@@ -149,17 +156,17 @@ impl Space {
     }
 
     /// Returns whether the search, and not its user, has let faults hit the first start in a trial.
-    pub(super) fn is_about_start(&self, test: &Test) -> bool {
+    pub(super) fn is_about_start(&self, test: &RunSpec) -> bool {
         test.faults_at_start && !self.usual.faults_at_start
     }
 }
 
-pub(super) fn can_serve_disks(test: &Test) -> bool {
+pub(super) fn can_serve_disks(test: &RunSpec) -> bool {
     test.deterministic || OpenOptions::new().read(true).write(true).open(disk::DEVICE).is_ok()
 }
 
 /// Returns the kinds of faults that the system can have on this machine, within its promises.
-fn kinds(usual: &Test, system: &dyn System, are_named: bool) -> Result<Vec<&'static FaultKind>, String> {
+fn kinds(usual: &RunSpec, system: &dyn System, are_named: bool) -> Result<Vec<&'static FaultKind>, String> {
     let are_named = are_named && !usual.swarm;
     if let Some(refusal) = nemesis::refusal(&nemesis::plan_for(system, usual), system, usual).filter(|_| are_named) {
         return Err(refusal);
@@ -176,7 +183,7 @@ fn kinds(usual: &Test, system: &dyn System, are_named: bool) -> Result<Vec<&'sta
         |family: &&Family| !family.needs(Need::Simulator) || has_server && !family.kinds[0].traits.is_inside_code;
     families.extend(of_simulations.filter(is_drawn).filter(|_| !are_named && usual.deterministic));
     let has_disk_faults =
-        system.inner_faults().is_some_and(|faults| faults.has(NodePart::Disk)) || can_serve_disks(usual);
+        system.capabilities().inner_faults.is_some_and(|faults| faults.has(NodePart::Disk)) || can_serve_disks(usual);
     let has_peers = usual.nodes > 1;
     families.retain(|family| {
         let is_excluded = !has_disk_faults && family.uses(Equipment::Disks)

@@ -14,7 +14,7 @@ use crate::{
     exit::Failure,
     nemesis::{self, PlannedFault},
     series::{Outcome, Proposal, Strategy},
-    test::{Equipment, Test},
+    test::{Equipment, RunSpec},
     words::{count, duration_of, plural},
 };
 use std::time::{Duration, Instant};
@@ -53,7 +53,7 @@ impl Search<'_> {
         self.cost_of(&trial.test, &trial.faults)
     }
 
-    pub(super) fn cost_of(&self, test: &Test, faults: &[PlannedFault]) -> Duration {
+    pub(super) fn cost_of(&self, test: &RunSpec, faults: &[PlannedFault]) -> Duration {
         if test.deterministic {
             return self.checkpoint.costs.of(test, faults).wall;
         }
@@ -152,9 +152,11 @@ impl Search<'_> {
         test.requires_assertions = false;
         // Trials that begin as this one does need its cluster, whatever their faults are.
         if test.deterministic {
-            test.equipment.extend(nemesis::equipment(test));
+            test.equipment = &test.equipment | &nemesis::equipment(test);
             test.awaits_files |= faults.iter().any(PlannedFault::awaits_file);
-            test.equipment.extend(test.awaits_files.then_some(Equipment::Disks));
+            if test.awaits_files {
+                test.equipment.insert(Equipment::Disks);
+            }
         }
     }
 

@@ -8,7 +8,12 @@ mod stored;
 mod whole;
 
 use super::{task::Task, *};
-use crate::{checker::Obstacles, exit::Exit, store::read_json};
+use crate::{
+    checker::Obstacles,
+    exit::Exit,
+    store::read_json,
+    test::{RunSpec, Test},
+};
 use made_up::{Made, Stored, accepted, entries, with};
 use std::fs;
 
@@ -252,7 +257,7 @@ fn clean_trials_hide_no_workload_that_never_works_and_no_untried_nemesis() {
 #[test]
 fn an_outage_is_put_down_to_a_fault_just_after_the_last_success() {
     let out = tempfile::tempdir().unwrap();
-    let test = crate::test::Test { nemesis: vec!["kill".to_owned()], out: out.path().into(), ..Default::default() };
+    let test = RunSpec::new(Test { nemesis: vec!["kill".to_owned()], out: out.path().into(), ..Default::default() });
     for (said, nemeses) in [(OUTAGE, 1), (LOST, 0)] {
         let (mut results, _) = with(&[said]).run(&test, &[]);
         results.checkers.values_mut().for_each(|result| result.violations[0].time = Some(0));

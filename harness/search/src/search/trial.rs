@@ -4,7 +4,7 @@ use crate::{
     nemesis::{PlannedFault, Round},
     series::Proposal,
     simulation::Job,
-    test::Test,
+    test::{RunSpec, Test},
 };
 use serde::{Deserialize, Serialize};
 
@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 #[serde(into = "Stored", try_from = "Stored")]
 #[non_exhaustive]
 pub struct Trial {
-    pub test: Test,
+    pub test: RunSpec,
     pub faults: Vec<PlannedFault>,
     /// Whether the system has to stay available under the load and the settings.
     pub is_bearable: bool,
@@ -21,15 +21,21 @@ pub struct Trial {
 }
 
 impl Trial {
-    pub(super) fn new(test: Test, faults: Vec<PlannedFault>) -> Trial {
-        let test = Test { nemesis: PlannedFault::families(&faults), ..test };
+    pub(super) fn new(test: RunSpec, faults: Vec<PlannedFault>) -> Trial {
+        let test = test.with(|base| Test { nemesis: PlannedFault::families(&faults), ..base });
         Trial { test, faults, is_bearable: true, prefix_ns: None }
     }
 
     /// Returns a trial with the same settings, and with these faults and this length.
     pub(super) fn with(self, Round { faults, length }: Round) -> Trial {
         let nemesis = PlannedFault::families(&faults);
-        let test = Test { nemesis, time_limit_ms: length.as_millis() as u64, walk: None, pacing: None, ..self.test };
+        let test = self.test.with(|base| Test {
+            nemesis,
+            time_limit_ms: length.as_millis() as u64,
+            walk: None,
+            pacing: None,
+            ..base
+        });
         Trial { test, faults, ..self }
     }
 

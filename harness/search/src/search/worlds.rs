@@ -146,7 +146,7 @@ impl<'a> Search<'a> {
             trial.clone()
         }));
         // An application would lose its faults at messages, so it may take twice as long.
-        let patience = if simulated.first().system.is_application() { 2 } else { 1 };
+        let patience = if simulated.first().system.spec().is_application() { 2 } else { 1 };
         let mut probe = Probe::new(waiting, self.budget.total() * patience, self.budget.left());
         series.jobs = Some(self.jobs.chosen.unwrap_or(2));
         series.run(&mut probe)?;
@@ -236,14 +236,14 @@ impl<'a> Search<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::test::Test;
+    use crate::test::RunSpec;
 
     #[test]
     fn only_cpu_time_and_the_end_of_the_budget_limit_the_first_simulations() {
         let budget = Duration::from_secs(80);
         let before = Instant::now();
         let probe = Probe::new(Vec::new(), budget, budget);
-        let proposal = Proposal::new("", (Test::example(), Vec::new()));
+        let proposal = Proposal::new("", (RunSpec::example(), Vec::new()));
         assert_eq!(probe.cpu_limit(&proposal), Some(Duration::from_secs(10)));
         assert!(probe.deadline(&proposal) >= Some(before + budget));
     }

@@ -14,10 +14,9 @@ pub use outcome::Outcome;
 pub use slice::{Slice, SliceLog, SliceRecord};
 pub use strategy::{Proposal, Strategy};
 
-use crate::exit::Exit;
 use crate::{
-    checker::Results, future::BoxFuture, nemesis::PlannedFault, parallel::threads, store::RunDir, symptom::Symptom,
-    test::Test,
+    checker::Results, exit::Exit, future::BoxFuture, nemesis::PlannedFault, parallel::threads, store::RunDir,
+    symptom::Symptom, test::RunSpec,
 };
 use cost::Meter;
 use futures_util::future::OptionFuture;
@@ -43,8 +42,12 @@ pub type Ended = Result<(Results, RunDir), (Exit, String)>;
 /// The program in which a series runs. It knows systems and workloads by their names, and talks to the user.
 pub trait Host {
     /// Runs one test, as [`crate::runner::run`] does.
-    fn run(&self, test: Test, faults: Vec<PlannedFault>, interrupt: watch::Receiver<bool>)
-    -> BoxFuture<'static, Ended>;
+    fn run(
+        &self,
+        test: RunSpec,
+        faults: Vec<PlannedFault>,
+        interrupt: watch::Receiver<bool>,
+    ) -> BoxFuture<'static, Ended>;
     /// Shows a line of progress, or a warning.
     fn say(&self, line: &str);
     /// Writes the report of a run that is kept whole.

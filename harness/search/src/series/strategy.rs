@@ -1,7 +1,7 @@
 //! The choice of the tests in a series.
 
 use super::Outcome;
-use crate::{nemesis::PlannedFault, test::Test};
+use crate::{nemesis::PlannedFault, test::RunSpec};
 use std::time::{Duration, Instant};
 
 pub trait Strategy {
@@ -53,12 +53,12 @@ pub struct Proposal {
     pub label: String,
     /// The nemeses as the user has named them, such as `partition+kill` or `all`.
     pub nemesis: String,
-    pub test: Test,
+    pub test: RunSpec,
     pub faults: Vec<PlannedFault>,
 }
 
 impl Proposal {
-    pub fn new(label: impl Into<String>, (test, faults): (Test, Vec<PlannedFault>)) -> Proposal {
+    pub fn new(label: impl Into<String>, (test, faults): (RunSpec, Vec<PlannedFault>)) -> Proposal {
         Proposal { label: label.into(), nemesis: test.nemesis.join("+"), test, faults }
     }
 

@@ -1,5 +1,8 @@
 use super::*;
-use crate::checker::{CheckResult, Verdict, Violation};
+use crate::{
+    checker::{CheckResult, Verdict, Violation},
+    test::{RunSpec, Test},
+};
 use std::{
     convert::Infallible,
     fs,
@@ -19,7 +22,7 @@ struct Pretence {
 }
 
 impl Host for Pretence {
-    fn run(&self, test: Test, _: Vec<PlannedFault>, mut stop: watch::Receiver<bool>) -> BoxFuture<'static, Ended> {
+    fn run(&self, test: RunSpec, _: Vec<PlannedFault>, mut stop: watch::Receiver<bool>) -> BoxFuture<'static, Ended> {
         self.most.fetch_max(self.running.fetch_add(1, SeqCst) + 1, SeqCst);
         let (run, running) = (RunDir::new(self.out.path().join(test.seed.to_string())), self.running.clone());
         fs::create_dir_all(run.node("n1")).unwrap();
@@ -53,7 +56,7 @@ fn series(keep: Keep) -> (Series, Arc<Pretence>, watch::Sender<bool>) {
 }
 
 fn proposal(seed: u64) -> Proposal {
-    Proposal::new("test", (Test { seed, ..Test::example() }, Vec::new()))
+    Proposal::new("test", (RunSpec::new(Test { seed, ..Test::example() }), Vec::new()))
 }
 
 fn run(series: &mut Series, seeds: &[u64], mut observe: impl FnMut(&Outcome)) -> Vec<Outcome> {
@@ -159,7 +162,7 @@ fn a_strategy_that_is_done_interrupts_its_tests_and_still_observes_them() {
 struct Program(&'static str);
 
 impl Host for Program {
-    fn run(&self, _: Test, _: Vec<PlannedFault>, mut stop: watch::Receiver<bool>) -> BoxFuture<'static, Ended> {
+    fn run(&self, _: RunSpec, _: Vec<PlannedFault>, mut stop: watch::Receiver<bool>) -> BoxFuture<'static, Ended> {
         let mut command = tokio::process::Command::new("sh");
         command.args(["-c", self.0]);
         Box::pin(async move {

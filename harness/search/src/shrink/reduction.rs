@@ -173,7 +173,7 @@ mod tests {
     use crate::{
         nemesis::{PlannedFault, Schedule, Targets, Wait},
         shrink::cut::{episode_at, without},
-        test::Test,
+        test::{RunSpec, Test},
     };
     use serde_json::json;
 
@@ -187,7 +187,7 @@ mod tests {
             fault("kill", "7s", &[]),
         ];
         let schedule: Schedule = serde_json::from_value(json!({"version": 1, "faults": faults})).expect("a schedule");
-        let test = Test { time_limit_ms: 10_000, ..Test::example() };
+        let test = RunSpec::new(Test { time_limit_ms: 10_000, ..Test::example() });
         Round { faults: schedule.plan(&test, Targets::Written).expect("a plan"), length: Duration::from_secs(10) }
     }
 

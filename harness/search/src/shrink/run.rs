@@ -13,7 +13,7 @@ use crate::{
     series::{JOBS_MAX, Keep, Series},
     store::{RunDir, read_json, replace_json},
     system::Profile,
-    test::Test,
+    test::RunSpec,
     verdict::{Accusation, Evidence},
 };
 use std::{collections::BTreeMap, fs, path::Path, time::Duration};
@@ -29,7 +29,7 @@ const PAUSES_SHARE: f64 = 0.8;
 /// The shrinking of a recorded run.
 pub struct Shrinking {
     /// The settings that all trials share.
-    pub test: Test,
+    pub test: RunSpec,
     pub wanted: Vec<Symptom>,
     pub budget: Duration,
     /// The number of trials that run at the same time, or `None` if the cost of a cluster has to be measured first.
@@ -50,7 +50,7 @@ impl Shrinking {
     /// # Errors
     /// If the run shows no violation, or none of the given property.
     pub fn new(
-        (mut test, profile): (Test, &Profile),
+        (mut test, profile): (RunSpec, &Profile),
         faults: [Vec<PlannedFault>; 2],
         (folder, results): (&Path, &Results),
         property: Option<&str>,
@@ -148,7 +148,7 @@ impl Shrinking {
         let run =
             run.map(|(_, run)| fs::rename(run, kept.path()).map(|()| kept)).transpose().map_err(Failure::trouble)?;
         if let Some(run) = &run {
-            self.test.seed = read_json::<Test>(&run.test()).map_err(Failure::trouble)?.seed;
+            self.test.seed = read_json::<RunSpec>(&run.test()).map_err(Failure::trouble)?.seed;
         }
         fs::remove_dir_all(&self.test.out).map_err(Failure::trouble)?;
         Ok(Ok((shrunk, run)))
@@ -180,7 +180,7 @@ fn violations<'a>(
 /// Returns the scenarios from which the search may start, the best first. The first ones contain only the faults before
 /// the violation: one selects the targets by role, such as the leader, again, and one uses the recorded nodes. The last
 /// one contains all faults.
-fn starts(test: &Test, faults: [Vec<PlannedFault>; 2], seen_ns: Option<u64>) -> Vec<Scenario> {
+fn starts(test: &RunSpec, faults: [Vec<PlannedFault>; 2], seen_ns: Option<u64>) -> Vec<Scenario> {
     let time_limit_ns = test.time_limit_ms * 1_000_000;
     let whole =
         |faults| Scenario { faults, nodes: test.nodes, clients: test.concurrency, rate: test.rate, time_limit_ns };

@@ -6,7 +6,7 @@ use crate::{
     series::{Outcome, Proposal, Series},
     statistics::Rate,
     store::RunDir,
-    test::Test,
+    test::RunSpec,
     verdict::{Accusation, Evidence},
 };
 use std::{collections::BTreeMap, fs, path::PathBuf, time::Instant};
@@ -15,7 +15,7 @@ use std::{collections::BTreeMap, fs, path::PathBuf, time::Instant};
 pub struct Trials {
     pub series: Series,
     /// The settings that all trials share.
-    pub test: Test,
+    pub test: RunSpec,
     pub bug: Accusation,
     pub wanted: Vec<Symptom>,
     /// For each scenario that may be the result, the last run that showed a symptom.

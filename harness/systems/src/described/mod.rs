@@ -12,6 +12,7 @@ mod node;
 mod probe;
 mod ready;
 mod redis;
+mod spec;
 mod start;
 mod template;
 mod verdict;
@@ -23,7 +24,7 @@ use crate::{
     assertions::Outlet,
     checker::{CheckResult, replicas::Dump},
     client::{
-        Client, ClientSpec, DataType, Endpoint, HostNames,
+        Client, ClientSpec, DataType, Endpoint, HostNames, OperationKind,
         resp::{RespMapping, StandardMapping},
     },
     launch::FailedStarts,
@@ -32,16 +33,15 @@ use crate::{
     span::Span,
     store::RunDir,
     system::{
-        Action, BoxFuture, Change, CommandRules, Joining, LogRules, Membership, NodeSpec, NodeStatus, Pattern, Profile,
-        StatusPoller, System,
+        BoxFuture, Capabilities, Change, Inspector, Joining, LogRules, Membership, NodeSpec, NodeStatus, Operator,
+        Profile, Startup, StatusPoller, System, SystemSpec, UserPrograms,
     },
-    test::{RaftSettings, Role, Test},
+    test::{RaftSettings, RunSpec, Test},
     view,
 };
 use command::CommandLine;
 use description::{Access, NodeDescription, Protocol};
 use log::Log;
-use nix::sys::signal::Signal;
 use node::{LeaderPoller, LeaderSource, Node};
 use ready::Ready;
 use start::{Start, command_of};
@@ -67,7 +67,7 @@ const WITHOUT_SERVER: Duration = Duration::from_secs(2);
 
 /// A system with a description.
 pub struct DescribedSystem {
-    name: String,
+    spec: SystemSpec,
     description: Description,
     /// The folder in which all commands run.
     folder: PathBuf,
@@ -81,7 +81,7 @@ impl DescribedSystem {
     pub fn new(name: impl Into<String>, description: Description, folder: impl Into<PathBuf>) -> DescribedSystem {
         let awaits_setup = Arc::new(description.cluster.setup.is_some().into());
         DescribedSystem {
-            name: name.into(),
+            spec: spec::of(name.into(), &description),
             description,
             folder: folder.into(),
             nodes: Mutex::default(),
@@ -136,15 +136,11 @@ fn run(
 }
 
 impl System for DescribedSystem {
-    fn name(&self) -> &str {
-        &self.name
+    fn spec(&self) -> &SystemSpec {
+        &self.spec
     }
 
-    fn summary(&self) -> &'static str {
-        "a system that its user has described"
-    }
-
-    fn profile(&self, test: &Test) -> Option<Profile> {
+    fn profile(&self, test: &RunSpec) -> Profile {
         let node = &self.description.node;
         let usual = if self.description.has_server { FAIL_OVER } else { WITHOUT_SERVER };
         let fail_over = node.fail_over.map_or(usual, |Span(limit)| limit);
@@ -154,7 +150,7 @@ impl System for DescribedSystem {
         conventions.has_client_programs &= !matches!(self.description.client.access, Access::Http(_));
         let layouts = self.description.layouts(test.commands.is_some());
         let has_commands_on_nodes =
-            test.commands.is_some() && self.command_rules().on.is_some() || !layouts.command_folders.is_empty();
+            test.commands.is_some() && self.spec.command_rules.on.is_some() || !layouts.command_folders.is_empty();
         // The programs of an image expect `/run` for themselves, as in a container.
         conventions.has_own_locks = has_commands_on_nodes || layouts.roles.values().any(|it| it.root.is_some());
         conventions.layouts = layouts;
@@ -162,7 +158,7 @@ impl System for DescribedSystem {
             let nodes = test.nodes_of(role).unwrap_or_else(|| test.node_names());
             conventions.host_names.extend(nodes.into_iter().zip(described.host_names.clone()));
         }
-        Some(Profile {
+        Profile {
             conventions,
             has_server,
             has_client: !matches!(self.description.client.access, Access::None),
@@ -180,12 +176,12 @@ impl System for DescribedSystem {
             short_timeout: fail_over / 5,
             // All nodes use the same ports.
             ..Profile::sandboxed(test, fail_over).starting_within(node.start_limit.map(|Span(limit)| limit))
-        })
+        }
     }
 
-    fn command(&self, test: &Test, spec: &NodeSpec) -> Command {
+    fn command(&self, test: &RunSpec, spec: &NodeSpec) -> Command {
         let start = self.start(test, spec);
-        let profile = Profile::of(self, test);
+        let profile = self.profile(test);
         let peers = spec.peers.iter().chain(&spec.spares).map(|peer| (&peer.name, peer.client));
         let all: BTreeSet<_> = peers.chain([(&spec.name, spec.client)]).map(|node| (node.0.len(), node)).collect();
         let client_log = ClientLog(RunDir::of_node_data(&spec.data).client_log());
@@ -217,48 +213,12 @@ impl System for DescribedSystem {
         start.main()
     }
 
-    fn other_commands(&self, test: &Test, node: &NodeSpec) -> Vec<(String, Command)> {
-        let start = self.start(test, node);
-        start.description.processes.iter().map(|(name, command)| (name.clone(), start.other(command))).collect()
-    }
-
-    fn process_names(&self, role: Option<&str>) -> Vec<String> {
-        self.description.of_role(role).processes.keys().cloned().collect()
-    }
-
-    fn setup_mark(&self, test: &Test, node: &NodeSpec) -> Option<PathBuf> {
-        let start = self.start(test, node);
-        start.has_preparation().then(|| start.prepared())
-    }
-
-    fn prepare(&self, nodes: &[Endpoint]) -> BoxFuture<'static, io::Result<()>> {
-        let Some(command) = &self.description.cluster.setup else { return Box::pin(async { Ok(()) }) };
-        let done = run(self.node(|node| node.name == nodes[0].name), "setup", command, Vec::new());
-        let awaits_setup = Arc::clone(&self.awaits_setup);
-        Box::pin(async move {
-            done.await.map_err(|error| io::Error::new(io::ErrorKind::InvalidInput, error))?;
-            awaits_setup.store(false, Relaxed);
-            Ok(())
-        })
-    }
-
-    fn program_names(&self) -> BTreeSet<String> {
-        let commands = self.description.nodes().flat_map(|(_, node)| node.commands());
-        let of_node = commands.filter(|(keys, _)| !["ready", "leader", "digest"].contains(&keys[0]));
-        of_node.flat_map(|(_, command)| command.files()).map(str::to_owned).collect()
-    }
-
     fn status(&self, client: SocketAddr, limit: Duration) -> BoxFuture<'static, io::Result<NodeStatus>> {
         let node = self.node(|node| node.control == client).map(|node| (self.leader_source(&node), node));
         Box::pin(async move {
             let (leader, node) = node?;
             node.status(leader.as_ref(), limit).await
         })
-    }
-
-    fn status_poller(&self, client: SocketAddr) -> Option<Box<dyn StatusPoller>> {
-        let node = self.node(|node| node.control == client).ok()?;
-        Some(Box::new(LeaderPoller { source: self.leader_source(&node)?, node, has_named_leader: false }))
     }
 
     fn client(&self, spec: ClientSpec, mapping: Arc<dyn RespMapping>) -> Box<dyn Client> {
@@ -281,8 +241,12 @@ impl System for DescribedSystem {
         }
     }
 
-    fn offers(&self, data: DataType, function: &str) -> bool {
+    fn offers(&self, kind: OperationKind, function: &str) -> bool {
         let client = &self.description.client;
+        let OperationKind::Data(data) = kind else {
+            let is_known = !matches!(client.access, Access::Protocol(..)) || StandardMapping::supports(kind);
+            return is_known && client.offers(function);
+        };
         match &client.operations {
             None => data.is_standard() && !matches!(client.access, Access::None),
             // Their requests have the names of those of sets, with other fields.
@@ -293,91 +257,74 @@ impl System for DescribedSystem {
         }
     }
 
-    fn takes_long_numbers(&self) -> bool {
-        self.description.cluster.long_numbers
+    fn capabilities(&self) -> Capabilities<'_> {
+        Capabilities {
+            startup: self,
+            operator: self,
+            inspector: self,
+            user_programs: self,
+            membership: self.description.members.is_some().then_some(self),
+            ..Capabilities::default()
+        }
+    }
+}
+
+impl Startup for DescribedSystem {
+    fn other_commands(&self, test: &RunSpec, node: &NodeSpec) -> Vec<(String, Command)> {
+        let start = self.start(test, node);
+        start.description.processes.iter().map(|(name, command)| (name.clone(), start.other(command))).collect()
     }
 
-    fn offers_extra(&self, function: &str) -> bool {
-        let client = &self.description.client;
-        let is_known =
-            !matches!(client.access, Access::Protocol(..)) || StandardMapping::EXTRA_FUNCTIONS.contains(&function);
-        is_known && client.offers(function)
+    fn setup_mark(&self, test: &RunSpec, node: &NodeSpec) -> Option<PathBuf> {
+        let start = self.start(test, node);
+        start.has_preparation().then(|| start.prepared())
     }
 
-    fn roles(&self) -> Vec<Role> {
-        let node = &self.description.node;
-        let is_plain = self.description.roles.is_empty() && node.role.is_none() && node.needs.is_none();
-        if is_plain { Vec::new() } else { self.description.all_roles() }
+    fn prepare(&self, nodes: &[Endpoint]) -> BoxFuture<'static, io::Result<()>> {
+        let Some(command) = &self.description.cluster.setup else { return Box::pin(async { Ok(()) }) };
+        let done = run(self.node(|node| node.name == nodes[0].name), "setup", command, Vec::new());
+        let awaits_setup = Arc::clone(&self.awaits_setup);
+        Box::pin(async move {
+            done.await.map_err(|error| io::Error::new(io::ErrorKind::InvalidInput, error))?;
+            awaits_setup.store(false, Relaxed);
+            Ok(())
+        })
     }
+}
 
-    fn is_dependency(&self, role: Option<&str>) -> bool {
-        self.description.of_role(role).dependency
-    }
-
-    fn is_supervised(&self, role: &str) -> bool {
-        self.description.of_role(Some(role)).supervised
-    }
-
-    fn installed_server(&self, role: &str) -> Option<String> {
-        let NodeDescription { command, ready, .. } = self.description.of_role(Some(role));
-        let is_own = |word: &str| Path::new(word).is_relative() && self.folder.join(word).exists();
-        let has_data = command.templates().iter().any(|word| word.text().contains("{data}"));
-        let is_server = has_data || matches!(ready, Ready::Tcp(_) | Ready::Command(_));
-        command.files().next().filter(|_| is_server && !command.files().any(is_own)).map(str::to_owned)
-    }
-
-    fn expected_errors(&self) -> &[Pattern] {
-        &self.description.commands.expected
-    }
-
-    fn actions(&self) -> Vec<Action> {
-        let actions = self.description.actions.iter();
-        actions.map(|(name, it)| Action { name: name.clone(), target: it.target, role: it.role.clone() }).collect()
-    }
-
+impl Operator for DescribedSystem {
     fn act(&self, action: &str, spec: &NodeSpec) -> BoxFuture<'static, io::Result<()>> {
         match self.description.actions.get(action) {
             Some(found) => run(self.node(|node| node.name == spec.name), action, &found.command, Vec::new()),
             None => Box::pin(async { Err(io::ErrorKind::Unsupported.into()) }),
         }
     }
+}
 
-    fn stop_signal(&self, role: Option<&str>) -> Signal {
-        self.description.of_role(role).stop_signal.unwrap_or(Signal::SIGTERM)
+impl Inspector for DescribedSystem {
+    fn status_poller(&self, client: SocketAddr) -> Option<Box<dyn StatusPoller>> {
+        let node = self.node(|node| node.control == client).ok()?;
+        Some(Box::new(LeaderPoller { source: self.leader_source(&node)?, node, has_named_leader: false }))
     }
 
     fn dump(&self, spec: &NodeSpec) -> Option<BoxFuture<'static, io::Result<Dump>>> {
         self.node(|node| node.name == spec.name).ok()?.dump(&self.description.client)
     }
 
-    fn membership(&self) -> Option<&dyn Membership> {
-        self.description.members.is_some().then_some(self)
+    fn has_announced_stop(&self, rules: &LogRules, name: &str, last_output: &str) -> bool {
+        let node = self.node(|node| node.name == name);
+        rules.announces_stop(last_output) || node.is_ok_and(|node| rules.announces_stop(&node.log.last_lines()))
     }
 
-    fn command_rules(&self) -> CommandRules {
-        let commands = &self.description.commands;
-        let on = self.roles_of_commands().into_iter().next();
-        let timeout = commands.timeout.map_or(CommandRules::default().timeout, |Span(time)| time);
-        CommandRules { on, timeout, endings: commands.endings }
+    fn own_check(&self, first: &NodeSpec, history: &Path) -> Option<BoxFuture<'static, CheckResult>> {
+        let (command, node) = (self.description.cluster.check.as_ref()?, self.node(|it| it.name == first.name).ok()?);
+        let errand = node.errand("check", command, &node.values.with([("history", history.display().to_string())]));
+        Some(Box::pin(async move { verdict::of(errand.output(node.command_limit).await) }))
     }
+}
 
-    fn roles_of_commands(&self) -> Vec<String> {
-        self.description.roles_of_commands()
-    }
-
-    fn starts_unaided(&self) -> bool {
-        let Description { cluster, has_server, .. } = &self.description;
-        let is_plain =
-            |(_, node): (_, &NodeDescription)| node.setup.is_none() && node.first_command.is_none() && !node.dependency;
-        let has_setup = cluster.setup.is_some() || cluster.setup_complete == Some(true);
-        *has_server && !has_setup && self.description.nodes().all(is_plain)
-    }
-
-    fn has_faults_in_first(&self) -> bool {
-        self.description.commands.faults_in_first
-    }
-
-    fn test_command(&self, program: &str, test: &Test, node: &NodeSpec) -> Command {
+impl UserPrograms for DescribedSystem {
+    fn test_command(&self, program: &str, test: &RunSpec, node: &NodeSpec) -> Command {
         let Start { description, values, folder, .. } = self.start(test, node);
         let mut command = command_of((program.to_owned(), Vec::new()), description, &values, folder);
         command.envs(self.description.commands.environment.iter().map(|(name, text)| (name, text.fill(&values))));
@@ -389,19 +336,12 @@ impl System for DescribedSystem {
         Some(&self.failed_starts)
     }
 
-    fn log_rules(&self) -> LogRules {
-        self.description.logs.clone()
-    }
-
-    fn has_announced_stop(&self, name: &str, last_output: &str) -> bool {
-        let (rules, node) = (&self.description.logs, self.node(|node| node.name == name));
-        rules.announces_stop(last_output) || node.is_ok_and(|node| rules.announces_stop(&node.log.last_lines()))
-    }
-
-    fn own_check(&self, first: &NodeSpec, history: &Path) -> Option<BoxFuture<'static, CheckResult>> {
-        let (command, node) = (self.description.cluster.check.as_ref()?, self.node(|it| it.name == first.name).ok()?);
-        let errand = node.errand("check", command, &node.values.with([("history", history.display().to_string())]));
-        Some(Box::pin(async move { verdict::of(errand.output(node.command_limit).await) }))
+    fn installed_server(&self, role: &str) -> Option<String> {
+        let NodeDescription { command, ready, .. } = self.description.of_role(Some(role));
+        let is_own = |word: &str| Path::new(word).is_relative() && self.folder.join(word).exists();
+        let has_data = command.templates().iter().any(|word| word.text().contains("{data}"));
+        let is_server = has_data || matches!(ready, Ready::Tcp(_) | Ready::Command(_));
+        command.files().next().filter(|_| is_server && !command.files().any(is_own)).map(str::to_owned)
     }
 }
 

@@ -1,7 +1,13 @@
 //! Tries the commands of a test in a short run without faults.
 
 use crate::{
-    checker::SituationKind, exit::Exit, runner, store::RunDir, system::System, test::Test, workload::Workload,
+    checker::SituationKind,
+    exit::Exit,
+    runner,
+    store::RunDir,
+    system::System,
+    test::{RunSpec, Test},
+    workload::Workload,
 };
 use std::sync::Arc;
 use tokio::sync::watch;
@@ -10,13 +16,19 @@ const LENGTH_MS: u64 = 3000;
 
 /// Returns the commands that have succeeded, or what went wrong.
 pub async fn try_all(
-    test: &Test,
+    test: &RunSpec,
     system: Arc<dyn System>,
     workload: Box<dyn Workload>,
     run: &RunDir,
 ) -> Result<String, String> {
     let out = run.path().to_owned();
-    let test = Test { time_limit_ms: LENGTH_MS, deterministic: false, requires_assertions: false, out, ..test.clone() };
+    let test = test.with(|base| Test {
+        time_limit_ms: LENGTH_MS,
+        deterministic: false,
+        requires_assertions: false,
+        out,
+        ..base
+    });
     let (_never, interrupt) = watch::channel(false);
     let (results, _) =
         Box::pin(runner::run(test, system, workload, Vec::new(), &[], interrupt)).await.map_err(|it| it.to_string())?;

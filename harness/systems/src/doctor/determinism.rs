@@ -5,7 +5,7 @@ use crate::{
     history::Outcome,
     simulation::{self, Record},
     store::RunDir,
-    test::Test,
+    test::{RunSpec, Test},
     verdict::has_outcome,
 };
 use tokio::sync::watch;
@@ -13,17 +13,17 @@ use tokio::sync::watch;
 const LENGTH_MS: u64 = 1000;
 
 /// Returns a line for the user, and whether it reports a mistake. It is one only if the test is deterministic.
-pub async fn determinism(test: &Test, run: &RunDir) -> (String, bool) {
+pub async fn determinism(test: &RunSpec, run: &RunDir) -> (String, bool) {
     let (is_needed, word) = (test.deterministic, if test.deterministic { "wrong" } else { "note" });
     let out = run.path().join("simulations");
-    let test = Test { deterministic: true, time_limit_ms: LENGTH_MS, pacing: None, out, ..test.clone() };
+    let test = test.with(|base| Test { deterministic: true, time_limit_ms: LENGTH_MS, pacing: None, out, ..base });
     match compare(&test).await {
         Ok(()) => ("ok       deterministic: two short simulations of one seed were the same".to_owned(), false),
         Err(why) => (format!("{word:8} not deterministic: {}", why.trim_end().replace('\n', "\n         ")), is_needed),
     }
 }
 
-async fn compare(test: &Test) -> Result<(), String> {
+async fn compare(test: &RunSpec) -> Result<(), String> {
     let simulate = async || {
         let (_never, interrupt) = watch::channel(false);
         let (results, run) =

@@ -1,7 +1,7 @@
 //! One try of each operation that a system offers, with answers that are known beforehand.
 
 use crate::{
-    client::{Client, DataType},
+    client::{Client, DataType, OperationKind},
     history::{Invocation, MISMATCH, Outcome},
     outcome::UNCONFIRMED_MISMATCH,
     protocol::program::request_type,
@@ -31,7 +31,7 @@ enum Expected {
 }
 
 /// The name of a kind of data, and its operations in order.
-pub type Kind = (&'static str, DataType, Vec<Try>);
+pub type Kind = (&'static str, OperationKind, Vec<Try>);
 
 /// Returns the kinds of data. An operation that reads has its value if all before it took effect.
 fn all() -> Vec<Kind> {
@@ -85,33 +85,41 @@ fn all() -> Vec<Kind> {
         does("ack", json!(["j1", KEPT])),
     ];
     vec![
-        ("register", DataType::Register, register),
-        ("set", DataType::Set, vec![does("add", json!(["s1", 1])), reads("read", "s1", json!([1]))]),
-        ("counter", DataType::Counter, counter),
-        ("queue", DataType::Queue, queue),
-        ("unique-ids", DataType::UniqueIds, vec![with("generate", Value::Null, Expected::AnyValue)]),
-        ("append", DataType::ListAppend, txn("append", "l1", json!([1]))),
-        ("rw-register", DataType::RwRegister, txn("w", "t1", json!(1))),
-        ("bank", DataType::Bank(&["a0", "a1"]), bank),
-        ("echo", DataType::Echo, vec![does("echo", json!("hello"))]),
-        ("broadcast", DataType::Broadcast, broadcast),
-        ("kafka", DataType::Log, log),
-        ("delete", DataType::Register, delete),
-        ("remove", DataType::Set, remove),
-        ("watch", DataType::Register, watch),
-        ("lease", DataType::Register, lease),
-        ("jobs", DataType::Queue, jobs),
+        ("register", OperationKind::Data(DataType::Register), register),
+        (
+            "set",
+            OperationKind::Data(DataType::Set),
+            vec![does("add", json!(["s1", 1])), reads("read", "s1", json!([1]))],
+        ),
+        ("counter", OperationKind::Data(DataType::Counter), counter),
+        ("queue", OperationKind::Data(DataType::Queue), queue),
+        (
+            "unique-ids",
+            OperationKind::Data(DataType::UniqueIds),
+            vec![with("generate", Value::Null, Expected::AnyValue)],
+        ),
+        ("append", OperationKind::Data(DataType::ListAppend), txn("append", "l1", json!([1]))),
+        ("rw-register", OperationKind::Data(DataType::RwRegister), txn("w", "t1", json!(1))),
+        ("bank", OperationKind::Data(DataType::Bank(&["a0", "a1"])), bank),
+        ("echo", OperationKind::Data(DataType::Echo), vec![does("echo", json!("hello"))]),
+        ("broadcast", OperationKind::Data(DataType::Broadcast), broadcast),
+        ("kafka", OperationKind::Data(DataType::Log), log),
+        ("delete", OperationKind::Delete, delete),
+        ("remove", OperationKind::Remove, remove),
+        ("watch", OperationKind::Watch, watch),
+        ("lease", OperationKind::Lease, lease),
+        ("jobs", OperationKind::Jobs, jobs),
     ]
 }
 
 /// Returns the kinds of data that a system offers, and then the parts of others with requests that these do not make. The
 /// answers in such a part are not known beforehand.
-pub fn offered(offers: impl Fn(DataType, &str) -> bool) -> (Vec<Kind>, Vec<Kind>) {
+pub fn offered(offers: impl Fn(OperationKind, &str) -> bool) -> (Vec<Kind>, Vec<Kind>) {
     let is_whole =
-        |(_, data, tries): &Kind| tries.iter().all(|it| it.operation.f == "cas" || offers(*data, &it.operation.f));
+        |(_, kind, tries): &Kind| tries.iter().all(|it| it.operation.f == "cas" || offers(*kind, &it.operation.f));
     let (mut whole, mut parts): (Vec<Kind>, Vec<Kind>) = all().into_iter().partition(is_whole);
-    for (_, data, tries) in whole.iter_mut().chain(&mut parts) {
-        tries.retain(|it| offers(*data, &it.operation.f));
+    for (_, kind, tries) in whole.iter_mut().chain(&mut parts) {
+        tries.retain(|it| offers(*kind, &it.operation.f));
     }
     let mut made: Vec<String> = whole.iter().flat_map(requests).collect();
     parts.retain_mut(|kind| {
@@ -126,8 +134,8 @@ pub fn offered(offers: impl Fn(DataType, &str) -> bool) -> (Vec<Kind>, Vec<Kind>
     (whole, parts)
 }
 
-fn requests((_, data, tries): &Kind) -> impl Iterator<Item = String> {
-    tries.iter().filter_map(|it| request_type(*data, &it.operation.f).map(str::to_owned))
+fn requests((_, kind, tries): &Kind) -> impl Iterator<Item = String> {
+    tries.iter().filter_map(|it| request_type(kind.data(), &it.operation.f).map(str::to_owned))
 }
 
 /// Returns an update of the key with this number, which no try uses; `None` if the data has no keys to choose.
@@ -218,7 +226,8 @@ mod tests {
 
     /// Returns the requests that are tried if a system's file lists these.
     fn tried(listed: &[&str]) -> Vec<String> {
-        let (whole, parts) = offered(|data, f| request_type(data, f).is_some_and(|request| listed.contains(&request)));
+        let (whole, parts) =
+            offered(|kind, f| request_type(kind.data(), f).is_some_and(|request| listed.contains(&request)));
         whole.iter().chain(&parts).flat_map(requests).collect()
     }
 

@@ -5,7 +5,7 @@ use crate::{
     nemesis::{AtCall, FAMILIES, PlannedFault},
     store::RunDir,
     system::System,
-    test::Test,
+    test::{RunSpec, Test},
     verdict::{Evidence, Manner},
 };
 use std::{collections::BTreeSet, ops::Range};
@@ -16,34 +16,38 @@ const LENGTH_MS: u64 = 4000;
 
 /// Returns lines for the user. `run` carries out a test.
 pub async fn advice(
-    test: &Test,
+    test: &RunSpec,
     system: &dyn System,
     folder: &RunDir,
-    run: impl AsyncFnOnce(Test, Vec<PlannedFault>) -> Option<(Results, RunDir)>,
+    run: impl AsyncFnOnce(RunSpec, Vec<PlannedFault>) -> Option<(Results, RunDir)>,
 ) -> Vec<String> {
     let roles = BTreeSet::from_iter(test.node_names().iter().map(|node| test.role_name(node)));
-    let is_server = |role: &&str| system.is_dependency(Some(role)) || system.installed_server(role).is_some();
+    let is_server = |role: &&str| {
+        system.spec().role(Some(role)).is_dependency
+            || system.capabilities().user_programs.installed_server(role).is_some()
+    };
     let (servers, own): (Vec<&str>, Vec<&str>) = roles.into_iter().partition(is_server);
     let mut lines = Vec::new();
     if own.is_empty() && test.commands.is_none() {
         return lines;
     }
-    for role in servers.iter().filter(|role| !system.is_dependency(Some(role))) {
-        let program = system.installed_server(role).unwrap_or_default();
+    for role in servers.iter().filter(|role| !system.spec().role(Some(role)).is_dependency) {
+        let program = system.capabilities().user_programs.installed_server(role).unwrap_or_default();
         lines.push(format!(
             "note     role {role}: if you only use {program}, set `dependency = true`, so that a search tests your code"
         ));
     }
-    if servers.is_empty() || own.iter().all(|role| system.is_supervised(role)) {
+    if servers.is_empty() || own.iter().all(|role| system.spec().role(Some(role)).is_supervised) {
         return lines;
     }
     let faults = outage(&servers, test);
     let (nemesis, out) = (PlannedFault::families(&faults), folder.path().join("outage"));
-    let ended = run(Test { nemesis, time_limit_ms: LENGTH_MS, pacing: None, out, ..test.clone() }, faults).await;
+    let ended =
+        run(test.with(|base| Test { nemesis, time_limit_ms: LENGTH_MS, pacing: None, out, ..base }), faults).await;
     let mut exits = ended.map(|(results, run)| Evidence::read(&run, &results).ends).unwrap_or_default();
     exits.retain(|end| end.command.is_none() && matches!(end.facts.manner, Manner::Exit | Manner::Panic));
     let has_exited = |role: &&str| exits.iter().flat_map(|end| &end.node).any(|node| test.role_name(node) == *role);
-    for role in own.into_iter().filter(|role| has_exited(role) && !system.is_supervised(role)) {
+    for role in own.into_iter().filter(|role| has_exited(role) && !system.spec().role(Some(role)).is_supervised) {
         let servers = servers.join(" and ");
         lines.push(format!(
             "note     role {role}: it exits without {servers}; if a supervisor restarts it, set `supervised = true`"
@@ -52,7 +56,7 @@ pub async fn advice(
     lines
 }
 
-fn outage(roles: &[&str], test: &Test) -> Vec<PlannedFault> {
+fn outage(roles: &[&str], test: &RunSpec) -> Vec<PlannedFault> {
     let mut kinds = FAMILIES.iter().flat_map(|family| family.kinds);
     let kill = kinds.find(|kind| kind.traits.at_call == Some(AtCall::Kill)).expect("a kind kills");
     let nodes = Vec::from_iter(roles.iter().filter_map(|role| test.nodes_of(role)).flatten());

@@ -9,15 +9,14 @@ use crate::{
         Verdict,
         replicas::{Dump, Entries},
     },
-    client::{Client, ClientSpec, DataType, Endpoint, ReadConsistency, resp::StandardMapping},
+    client::{Client, ClientSpec, DataType, Endpoint, OperationKind, ReadConsistency, resp::StandardMapping},
     cluster::Cluster,
     future::within,
-    protocol::program::EXTRA_REQUESTS,
     runner::{NotUp, await_cluster, offered, wait_for_service},
     span::Span,
     store::RunDir,
     system::{ActionTarget, System},
-    test::Test,
+    test::RunSpec,
     workload::Workload,
 };
 use std::{
@@ -62,7 +61,7 @@ fn rounded(time: Duration) -> String {
 
 /// Prints a line for each step, and sets `is_wrong` as soon as one fails. `usual` is the workload of the test.
 pub async fn examine(
-    test: &Test,
+    test: &RunSpec,
     system: Arc<dyn System>,
     mut usual: Option<Box<dyn Workload>>,
     run: &RunDir,
@@ -70,18 +69,15 @@ pub async fn examine(
     is_wrong: &Cell<bool>,
 ) {
     let lines = &Lines { print, is_wrong };
-    let (kinds, parts) = operations::offered(|data, function| match EXTRA_REQUESTS.contains(&function) {
-        true => system.offers_extra(function),
-        false => system.offers(data, function),
-    });
+    let (kinds, parts) = operations::offered(|kind, function| system.offers(kind.defining(function), function));
     if let Some(workload) = usual.take_if(|_| test.commands.is_some()) {
         lines.say("commands", super::commands::try_all(test, Arc::clone(&system), workload, run).await);
         if kinds.is_empty() {
             return;
         }
     }
-    let usual = usual.map(|workload| offered(workload, &*system).map(|it| it.data()));
-    let Some(data) = usual.clone().and_then(Result::ok).or(kinds.first().map(|(_, data, _)| *data)) else {
+    let usual = usual.map(|workload| offered(workload, &*system).map(|it| it.kind()));
+    let Some(kind) = usual.clone().and_then(Result::ok).or(kinds.first().map(|(_, kind, _)| *kind)) else {
         lines.say("operations", Err("they are not enough for any workload".to_owned()));
         return;
     };
@@ -96,30 +92,39 @@ pub async fn examine(
             return;
         }
     };
-    let subject = Subject { cluster: &cluster, nodes: cluster.client_endpoints().into(), data };
+    let subject = Subject { cluster: &cluster, nodes: cluster.client_endpoints().into(), kind };
     let steps = async {
         if !lines.say("start", subject.come_up(start).await) {
             return;
         }
-        for (name, data, tries) in kinds.iter().chain(&parts) {
-            lines.say(name, subject.try_operations(*data, tries).await);
+        for (name, kind, tries) in kinds.iter().chain(&parts) {
+            lines.say(name, subject.try_operations(kind.data(), tries).await);
         }
         if cluster.profile().names_leader {
             lines.say("leader", subject.leader(None).await.map(|leader| format!("{leader} leads")));
         }
-        for action in system.actions() {
+        for action in system.spec().actions.clone() {
             let nodes = action.role.and_then(|role| test.nodes_of(&role)).unwrap_or_else(|| test.first_nodes());
             let leader = if action.target == ActionTarget::Leader { subject.leader(None).await.ok() } else { None };
             let (node, start) = (leader.as_ref().unwrap_or(&nodes[0]), Instant::now());
-            let acted = system.act(&action.name, cluster.spec(node)).await.map_err(|error| format!("{node}: {error}"));
+            let acted = system
+                .capabilities()
+                .operator
+                .act(&action.name, cluster.spec(node))
+                .await
+                .map_err(|error| format!("{node}: {error}"));
             lines.say(&format!("action {}", action.name), acted.map(|()| format!("{} at {node}", since(start))));
         }
-        if let Some(dump) = cluster.nodes().iter().find_map(|node| system.dump(cluster.spec(node))) {
+        if let Some(dump) =
+            cluster.nodes().iter().find_map(|node| system.capabilities().inspector.dump(cluster.spec(node)))
+        {
             lines.say("replicas", within(cluster.start_limit(), dump).await.map(told).map_err(|it| it.to_string()));
         }
         subject.kill_and_restart(lines).await;
         let _unwritten = fs::write(run.history(), "");
-        if let Some(check) = system.own_check(cluster.spec(&cluster.nodes()[0]), &run.history()) {
+        if let Some(check) =
+            system.capabilities().inspector.own_check(cluster.spec(&cluster.nodes()[0]), &run.history())
+        {
             let result = check.await;
             let said = format!("{} with an empty history: {}", result.verdict, result.summary);
             lines.say("check", if result.verdict == Verdict::Valid { Ok(said) } else { Err(said) });
@@ -147,14 +152,14 @@ fn told(Dump { revision, content }: Dump) -> String {
 struct Subject<'a> {
     cluster: &'a Cluster,
     nodes: Arc<[Endpoint]>,
-    /// The data with which the system shows that it serves.
-    data: DataType,
+    /// The operations with which the system shows that it serves.
+    kind: OperationKind,
 }
 
 impl Subject<'_> {
     async fn come_up(&self, start: Instant) -> Result<String, String> {
         let ready = since(start);
-        await_cluster(self.cluster, self.data).await.map_err(|(NotUp::System(it) | NotUp::Description(it))| it)?;
+        await_cluster(self.cluster, self.kind).await.map_err(|(NotUp::System(it) | NotUp::Description(it))| it)?;
         self.service(self.cluster.start_limit()).await?;
         let leader = self.cluster.leader().await.map(|(leader, _)| format!(", and {leader} leads")).unwrap_or_default();
         Ok(format!("the nodes were ready after {ready}, and served after {}{leader}", since(start)))
@@ -166,7 +171,7 @@ impl Subject<'_> {
 
     async fn service(&self, limit: Duration) -> Result<(), String> {
         let served =
-            wait_for_service(self.cluster.system(), self.data, &self.nodes, self.nodes.len(), self.timeout(), limit);
+            wait_for_service(self.cluster.system(), self.kind, &self.nodes, self.nodes.len(), self.timeout(), limit);
         served.await.map(drop).map_err(|error| format!("the cluster did not serve within {}: {error}", Span(limit)))
     }
 
@@ -249,10 +254,15 @@ impl Subject<'_> {
         let first = test.first_nodes().len();
         let can_fail_over =
             first > test.roles.first().map(|role| role.needs).unwrap_or_default().of(first) && first > 1;
-        let data = if cluster.system().offers(DataType::Register, "write") { DataType::Register } else { self.data };
+        let data = if cluster.system().offers(OperationKind::REGISTER, "write") {
+            DataType::Register
+        } else {
+            self.kind.data()
+        };
         let connect = |process| self.client(data, process);
         let others = (0..).zip(&*self.nodes).filter(|(_, other)| other.name != *node).map(|(number, _)| number);
-        let has_update = operations::update(data, 0).is_some_and(|update| cluster.system().offers(data, &update.f));
+        let has_update = operations::update(data, 0)
+            .is_some_and(|update| cluster.system().offers(OperationKind::Data(data), &update.f));
         let mut keys = match can_fail_over && has_update && test.demands_service() {
             true => Keys::prepare(data, (others.collect(), &connect), self.timeout(), limit).await,
             false => None,

@@ -18,15 +18,22 @@ pub use wire::EtcdWireSystem;
 
 use crate::{
     checker::replicas::Dump,
-    client::{Client, ClientSpec, ConnectionClient, resp::RespMapping},
+    client::{Client, ClientSpec, ConnectionClient, OperationKind, resp::RespMapping},
     future::within,
     system::{
-        Action, BoxFuture, Change, Joining, Membership, NodeSpec, NodeStatus, Profile, Program, StatusPoller, System,
+        Action, BoxFuture, Capabilities, Change, Inspector, Joining, Membership, NodeSpec, NodeStatus, Operator,
+        Profile, Program, StatusPoller, System, SystemSpec,
     },
-    test::{Equipment, Test},
+    test::{Equipment, RunSpec},
 };
 use client::EtcdConnection;
-use std::{io, net::SocketAddr, process::Command, sync::Arc, time::Duration};
+use std::{
+    io,
+    net::SocketAddr,
+    process::Command,
+    sync::{Arc, LazyLock},
+    time::Duration,
+};
 
 const PROGRAM: Program = Program { name: "etcd", package: "etcd-server" };
 /// The database size in bytes above which etcd refuses writes. It is sufficient for long measurements.
@@ -44,16 +51,20 @@ const ACTION_LIMIT: Duration = Duration::from_secs(20);
 pub struct EtcdSystem;
 
 impl System for EtcdSystem {
-    fn name(&self) -> &'static str {
-        "etcd"
+    fn spec(&self) -> &SystemSpec {
+        static SPEC: LazyLock<SystemSpec> = LazyLock::new(|| SystemSpec {
+            costly_actions: &[operator::FILL_LOG],
+            actions: operator::ACTIONS
+                .map(|(name, target)| Action { name: name.to_owned(), target, role: None })
+                .into(),
+            takes_long_numbers: true,
+            ..SystemSpec::new("etcd", "etcd, from Debian's package etcd-server", &[PROGRAM])
+        });
+        &SPEC
     }
 
-    fn summary(&self) -> &'static str {
-        "etcd, from Debian's package etcd-server"
-    }
-
-    fn profile(&self, test: &Test) -> Option<Profile> {
-        Some(Profile {
+    fn profile(&self, test: &RunSpec) -> Profile {
+        Profile {
             takes_tuning: true,
             reports_applied: true,
             // A request may have 1.5 MiB.
@@ -63,14 +74,10 @@ impl System for EtcdSystem {
             // members that ask each other wait until their time limit of a second is over.
             first_start_interval: Duration::from_millis(50),
             ..Profile::sandboxed(test, test.fail_over())
-        })
+        }
     }
 
-    fn programs(&self) -> &'static [Program] {
-        &[PROGRAM]
-    }
-
-    fn command(&self, test: &Test, node: &NodeSpec) -> Command {
+    fn command(&self, test: &RunSpec, node: &NodeSpec) -> Command {
         let mut command = PROGRAM.command(test);
         if cfg!(target_arch = "aarch64") {
             // Without this, etcd 3.4 refuses to start there.
@@ -111,41 +118,33 @@ impl System for EtcdSystem {
         Box::pin(async move { status::Poller::new(client).poll(limit).await })
     }
 
-    fn status_poller(&self, client: SocketAddr) -> Option<Box<dyn StatusPoller>> {
-        Some(Box::new(status::Poller::new(client)))
-    }
-
     fn client(&self, spec: ClientSpec, mapping: Arc<dyn RespMapping>) -> Box<dyn Client> {
         Box::new(ConnectionClient::<EtcdConnection>::new(spec, mapping))
     }
 
-    fn takes_long_numbers(&self) -> bool {
-        true
+    fn offers(&self, kind: OperationKind, _function: &str) -> bool {
+        kind.is_standard() || matches!(kind, OperationKind::Delete | OperationKind::Watch | OperationKind::Lease)
     }
 
-    fn offers_extra(&self, function: &str) -> bool {
-        ["delete", "watch", "grant", "renew"].contains(&function)
+    fn capabilities(&self) -> Capabilities<'_> {
+        Capabilities { operator: self, inspector: self, membership: Some(self), ..Capabilities::default() }
     }
+}
 
-    fn actions(&self) -> Vec<Action> {
-        operator::ACTIONS.map(|(name, target)| Action { name: name.to_owned(), target, role: None }).into()
-    }
-
+impl Operator for EtcdSystem {
     fn act(&self, action: &str, node: &NodeSpec) -> BoxFuture<'static, io::Result<()>> {
         let (action, member) = (action.to_owned(), node.control);
         Box::pin(async move { within(ACTION_LIMIT, operator::act(&action, member)).await })
     }
+}
 
-    fn is_costly(&self, action: &str) -> bool {
-        action == operator::FILL_LOG
+impl Inspector for EtcdSystem {
+    fn status_poller(&self, client: SocketAddr) -> Option<Box<dyn StatusPoller>> {
+        Some(Box::new(status::Poller::new(client)))
     }
 
     fn dump(&self, node: &NodeSpec) -> Option<BoxFuture<'static, io::Result<Dump>>> {
         Some(Box::pin(operator::dump(node.control)))
-    }
-
-    fn membership(&self) -> Option<&dyn Membership> {
-        Some(self)
     }
 }
 

@@ -10,13 +10,22 @@ mod watch;
 
 use crate::{
     checker::replicas::Dump,
-    client::{Client, ClientSpec, ConnectionClient, DataType, Endpoint, resp::RespMapping},
+    client::{Client, ClientSpec, ConnectionClient, DataType, Endpoint, OperationKind, resp::RespMapping},
     future::within,
-    system::{Action, ActionTarget, BoxFuture, NodeSpec, NodeStatus, Profile, Program, System},
-    test::Test,
+    system::{
+        Action, ActionTarget, BoxFuture, Capabilities, Inspector, NodeSpec, NodeStatus, Operator, Profile, Program,
+        Startup, System, SystemSpec,
+    },
+    test::RunSpec,
 };
 use client::StreamConnection;
-use std::{io, net::SocketAddr, process::Command, sync::Arc, time::Duration};
+use std::{
+    io,
+    net::SocketAddr,
+    process::Command,
+    sync::{Arc, LazyLock},
+    time::Duration,
+};
 
 const SERVER: Program = Program { name: "nats-server", package: "nats-server" };
 /// The port at which a server reports its status.
@@ -31,24 +40,23 @@ const FAIL_OVER: Duration = Duration::from_secs(12);
 pub struct NatsSystem;
 
 impl System for NatsSystem {
-    fn name(&self) -> &'static str {
-        "nats"
+    fn spec(&self) -> &SystemSpec {
+        static SPEC: LazyLock<SystemSpec> = LazyLock::new(|| SystemSpec {
+            actions: operator::ACTIONS
+                .map(|name| Action { name: name.to_owned(), target: ActionTarget::One, role: None })
+                .into(),
+            takes_long_numbers: true,
+            ..SystemSpec::new("nats", "NATS JetStream, from Debian's package nats-server", &[SERVER])
+        });
+        &SPEC
     }
 
-    fn summary(&self) -> &'static str {
-        "NATS JetStream, from Debian's package nats-server"
-    }
-
-    fn profile(&self, test: &Test) -> Option<Profile> {
+    fn profile(&self, test: &RunSpec) -> Profile {
         // A message may have 1 MiB.
-        Some(Profile { value_bytes_max: Some(1_000_000), ..Profile::sandboxed(test, FAIL_OVER) })
+        Profile { value_bytes_max: Some(1_000_000), ..Profile::sandboxed(test, FAIL_OVER) }
     }
 
-    fn programs(&self) -> &'static [Program] {
-        &[SERVER]
-    }
-
-    fn command(&self, test: &Test, node: &NodeSpec) -> Command {
+    fn command(&self, test: &RunSpec, node: &NodeSpec) -> Command {
         let mut command = SERVER.command(test);
         command.args(["--name", &node.name, "--addr", &node.client.ip().to_string()]);
         command.args(["--port", &node.client.port().to_string(), "--http_port", &MONITORING_PORT.to_string()]);
@@ -61,10 +69,6 @@ impl System for NatsSystem {
         command
     }
 
-    fn prepare(&self, nodes: &[Endpoint]) -> BoxFuture<'static, io::Result<()>> {
-        Box::pin(within(CREATION_TIMEOUT, client::create_first_stream(nodes[0].address, nodes.len())))
-    }
-
     fn status(&self, client: SocketAddr, limit: Duration) -> BoxFuture<'static, io::Result<NodeStatus>> {
         let server = (client.ip(), MONITORING_PORT).into();
         Box::pin(within(limit, status::ask(server)))
@@ -74,28 +78,31 @@ impl System for NatsSystem {
         Box::new(ConnectionClient::<StreamConnection>::new(spec, mapping))
     }
 
-    fn offers(&self, data: DataType, _function: &str) -> bool {
+    fn offers(&self, kind: OperationKind, _function: &str) -> bool {
         // A message has one subject, so an operation can only write one key.
         use DataType::{Counter, Lock, Queue, Register, Set, UniqueIds};
-        matches!(data, Register | Counter | Set | Queue | UniqueIds | Lock)
+        use OperationKind::{Data, Delete, Jobs, Watch};
+        matches!(kind, Data(Register | Counter | Set | Queue | UniqueIds | Lock) | Delete | Watch | Jobs)
     }
 
-    fn takes_long_numbers(&self) -> bool {
-        true
+    fn capabilities(&self) -> Capabilities<'_> {
+        Capabilities { startup: self, operator: self, inspector: self, ..Capabilities::default() }
     }
+}
 
-    fn offers_extra(&self, function: &str) -> bool {
-        jobs::FUNCTIONS.contains(&function) || ["delete", "watch"].contains(&function)
+impl Startup for NatsSystem {
+    fn prepare(&self, nodes: &[Endpoint]) -> BoxFuture<'static, io::Result<()>> {
+        Box::pin(within(CREATION_TIMEOUT, client::create_first_stream(nodes[0].address, nodes.len())))
     }
+}
 
-    fn actions(&self) -> Vec<Action> {
-        operator::ACTIONS.map(|name| Action { name: name.to_owned(), target: ActionTarget::One, role: None }).into()
-    }
-
+impl Operator for NatsSystem {
     fn act(&self, action: &str, node: &NodeSpec) -> BoxFuture<'static, io::Result<()>> {
         Box::pin(within(FAIL_OVER, operator::act(action.to_owned(), node.control)))
     }
+}
 
+impl Inspector for NatsSystem {
     fn dump(&self, node: &NodeSpec) -> Option<BoxFuture<'static, io::Result<Dump>>> {
         if node.peers.len() >= client::REPLICAS_MAX {
             let reason = "in a cluster of this size, some servers rightly have no copy";

@@ -4,15 +4,21 @@
 use super::{RaftSystem, of_server};
 use crate::{
     checker::{raft_messages::decode::Protocol, replicas::Dump},
-    client::{Client, ClientSpec, DataType, resp::RespMapping},
-    system::{BoxFuture, DataFiles, Membership, NodeSpec, NodeStatus, Profile, StatusPoller, System},
-    test::{MessageSource, PEER_PORT, RaftSettings, Test},
+    client::{Client, ClientSpec, OperationKind, resp::RespMapping},
+    system::{BoxFuture, Capabilities, Inspector, NodeSpec, NodeStatus, Profile, StatusPoller, System, SystemSpec},
+    test::{MessageSource, PEER_PORT, RaftSettings, RunSpec},
 };
-use std::{collections::BTreeSet, io, net::SocketAddr, process::Command, sync::Arc, time::Duration};
+use std::{
+    io,
+    net::SocketAddr,
+    process::Command,
+    sync::{Arc, LazyLock},
+    time::Duration,
+};
 
 macro_rules! as_any_program {
     () => {
-        fn command(&self, test: &Test, node: &NodeSpec) -> Command {
+        fn command(&self, test: &RunSpec, node: &NodeSpec) -> Command {
             RaftSystem.command(test, &NodeSpec { trace: None, allows_faults: false, ..node.clone() })
         }
 
@@ -20,32 +26,12 @@ macro_rules! as_any_program {
             RaftSystem.status(client, timeout)
         }
 
-        fn status_poller(&self, client: SocketAddr) -> Option<Box<dyn StatusPoller>> {
-            RaftSystem.status_poller(client)
-        }
-
         fn client(&self, spec: ClientSpec, mapping: Arc<dyn RespMapping>) -> Box<dyn Client> {
             RaftSystem.client(spec, mapping)
         }
 
-        fn offers(&self, data: DataType, function: &str) -> bool {
-            RaftSystem.offers(data, function)
-        }
-
-        fn offers_extra(&self, function: &str) -> bool {
-            RaftSystem.offers_extra(function)
-        }
-
-        fn program_names(&self) -> BTreeSet<String> {
-            RaftSystem.program_names()
-        }
-
-        fn dump(&self, node: &NodeSpec) -> Option<BoxFuture<'static, io::Result<Dump>>> {
-            RaftSystem.dump(node)
-        }
-
-        fn membership(&self) -> Option<&dyn Membership> {
-            RaftSystem.membership()
+        fn offers(&self, kind: OperationKind, function: &str) -> bool {
+            RaftSystem.offers(kind, function)
         }
     };
 }
@@ -54,19 +40,34 @@ macro_rules! as_any_program {
 pub struct BlackBoxSystem;
 
 impl System for BlackBoxSystem {
-    fn name(&self) -> &'static str {
-        "raft-black-box"
+    fn spec(&self) -> &SystemSpec {
+        static SPEC: LazyLock<SystemSpec> = LazyLock::new(|| SystemSpec {
+            name: "raft-black-box".to_owned(),
+            summary: "Whitewater's own server, without its trace and its own faults",
+            ..RaftSystem.spec().clone()
+        });
+        &SPEC
     }
 
-    fn summary(&self) -> &'static str {
-        "Whitewater's own server, without its trace and its own faults"
+    fn profile(&self, test: &RunSpec) -> Profile {
+        of_server(Profile::sandboxed(test, test.fail_over()))
     }
 
-    fn profile(&self, test: &Test) -> Option<Profile> {
-        Some(of_server(Profile::sandboxed(test, test.fail_over())))
+    fn capabilities(&self) -> Capabilities<'_> {
+        Capabilities { inspector: self, membership: Some(&RaftSystem), ..Capabilities::default() }
     }
 
     as_any_program!();
+}
+
+impl Inspector for BlackBoxSystem {
+    fn status_poller(&self, client: SocketAddr) -> Option<Box<dyn StatusPoller>> {
+        RaftSystem.status_poller(client)
+    }
+
+    fn dump(&self, node: &NodeSpec) -> Option<BoxFuture<'static, io::Result<Dump>>> {
+        RaftSystem.dump(node)
+    }
 }
 
 /// The same with a decoder for its messages. Its files can be damaged, because it promises to notice that.
@@ -74,25 +75,26 @@ impl System for BlackBoxSystem {
 pub struct WireSystem;
 
 impl System for WireSystem {
-    fn name(&self) -> &'static str {
-        "raft-wire"
+    fn spec(&self) -> &SystemSpec {
+        static SPEC: LazyLock<SystemSpec> = LazyLock::new(|| SystemSpec {
+            name: "raft-wire".to_owned(),
+            summary: "Whitewater's own server, checked by its messages",
+            ..RaftSystem.spec().clone()
+        });
+        &SPEC
     }
 
-    fn summary(&self) -> &'static str {
-        "Whitewater's own server, checked by its messages"
-    }
-
-    fn profile(&self, test: &Test) -> Option<Profile> {
+    fn profile(&self, test: &RunSpec) -> Profile {
         let raft = RaftSettings {
             messages: MessageSource::Tcp(Protocol::Whitewater),
             port: Some(PEER_PORT),
             ..RaftSettings::default()
         };
-        Some(Profile { raft: Some(raft), ..BlackBoxSystem.profile(test)? })
+        Profile { raft: Some(raft), ..BlackBoxSystem.profile(test) }
     }
 
-    fn data_files(&self) -> Option<&dyn DataFiles> {
-        RaftSystem.data_files()
+    fn capabilities(&self) -> Capabilities<'_> {
+        Capabilities { data_files: Some(&RaftSystem), ..BlackBoxSystem.capabilities() }
     }
 
     as_any_program!();

@@ -13,18 +13,26 @@ pub use black_box::{BlackBoxSystem, WireSystem};
 use crate::{
     checker::replicas::Dump,
     client::{
-        Client, ClientSpec, Command, DataType, Reply,
+        Client, ClientSpec, Command, DataType, OperationKind, Reply,
         resp::{OperationClient, RespConnection, RespMapping, StandardMapping},
     },
     future::within,
     program,
     system::{
-        BoxFuture, Change, DataFiles, InnerFaults, Membership, NodeSpec, NodeStatus, Profile, StatusPoller, System,
+        BoxFuture, Capabilities, Change, Inspector, Membership, NodeSpec, NodeStatus, Profile, StatusPoller, System,
+        SystemSpec,
     },
-    test::{Test, VALUE_BYTES},
+    test::{RunSpec, VALUE_BYTES},
 };
 use client::RaftMapping;
-use std::{collections::BTreeSet, io, net::SocketAddr, process, sync::Arc, time::Duration};
+use std::{
+    collections::BTreeSet,
+    io,
+    net::SocketAddr,
+    process,
+    sync::{Arc, LazyLock},
+    time::Duration,
+};
 
 /// The name of the program for which a test may name another file.
 const PROGRAM: &str = "whitewater";
@@ -50,30 +58,26 @@ fn of_server(usual: Profile) -> Profile {
 }
 
 impl System for RaftSystem {
-    fn name(&self) -> &'static str {
-        "raft"
+    fn spec(&self) -> &SystemSpec {
+        static SPEC: LazyLock<SystemSpec> = LazyLock::new(|| SystemSpec {
+            program_names: BTreeSet::from([PROGRAM.to_owned()]),
+            ..SystemSpec::new("raft", "Whitewater's own replicated key-value server", &[])
+        });
+        &SPEC
     }
 
-    fn summary(&self) -> &'static str {
-        "Whitewater's own replicated key-value server"
-    }
-
-    fn describe_message(&self, start: &[u8]) -> Option<String> {
-        message::describe(start)
-    }
-
-    fn profile(&self, test: &Test) -> Option<Profile> {
-        Some(Profile {
+    fn profile(&self, test: &RunSpec) -> Profile {
+        Profile {
             has_trace: true,
             is_light: true,
             has_fixed_times: true,
             recovers_in_fail_over: true,
             status_time: Duration::ZERO,
             ..of_server(Profile::new(test, test.fail_over()))
-        })
+        }
     }
 
-    fn command(&self, test: &Test, node: &NodeSpec) -> process::Command {
+    fn command(&self, test: &RunSpec, node: &NodeSpec) -> process::Command {
         let program = test.binaries.get(PROGRAM).unwrap_or(&test.program);
         let mut command = program::command(program);
         if !program.file_name().is_some_and(|name| name.to_string_lossy().starts_with(NODE_PROGRAM)) {
@@ -112,8 +116,8 @@ impl System for RaftSystem {
         command
     }
 
-    fn program_names(&self) -> BTreeSet<String> {
-        BTreeSet::from([PROGRAM.to_owned()])
+    fn status(&self, client: SocketAddr, limit: Duration) -> BoxFuture<'static, io::Result<NodeStatus>> {
+        Box::pin(async move { Poller { client, connection: None }.poll(limit).await })
     }
 
     fn client(&self, spec: ClientSpec, workload: Arc<dyn RespMapping>) -> Box<dyn Client> {
@@ -121,18 +125,22 @@ impl System for RaftSystem {
         Box::new(OperationClient::new(spec, Arc::new(mapping)))
     }
 
-    fn offers_extra(&self, function: &str) -> bool {
-        StandardMapping::EXTRA_FUNCTIONS.contains(&function)
+    fn offers(&self, kind: OperationKind, _function: &str) -> bool {
+        StandardMapping::supports(kind) || kind == OperationKind::Data(DataType::SessionCounter)
     }
 
-    fn offers(&self, data: DataType, _function: &str) -> bool {
-        data.is_standard() || data == DataType::SessionCounter
+    fn capabilities(&self) -> Capabilities<'_> {
+        Capabilities {
+            inspector: self,
+            membership: Some(self),
+            inner_faults: Some(self),
+            data_files: Some(self),
+            ..Capabilities::default()
+        }
     }
+}
 
-    fn status(&self, client: SocketAddr, limit: Duration) -> BoxFuture<'static, io::Result<NodeStatus>> {
-        Box::pin(async move { Poller { client, connection: None }.poll(limit).await })
-    }
-
+impl Inspector for RaftSystem {
     fn status_poller(&self, client: SocketAddr) -> Option<Box<dyn StatusPoller>> {
         Some(Box::new(Poller { client, connection: None }))
     }
@@ -141,16 +149,8 @@ impl System for RaftSystem {
         Some(Box::pin(dump(node.control)))
     }
 
-    fn membership(&self) -> Option<&dyn Membership> {
-        Some(self)
-    }
-
-    fn inner_faults(&self) -> Option<&dyn InnerFaults> {
-        Some(self)
-    }
-
-    fn data_files(&self) -> Option<&dyn DataFiles> {
-        Some(self)
+    fn describe_message(&self, start: &[u8]) -> Option<String> {
+        message::describe(start)
     }
 }
 
@@ -255,6 +255,7 @@ fn invalid(what: String) -> io::Error {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::test::Test;
     use tokio::{
         io::{AsyncReadExt, AsyncWriteExt},
         net::TcpListener,
@@ -281,7 +282,7 @@ mod tests {
         };
         let first = |program: &str| {
             let binaries = [(PROGRAM.to_owned(), program.into())].into();
-            let command = RaftSystem.command(&Test { binaries, ..Test::example() }, &node);
+            let command = RaftSystem.command(&RunSpec::new(Test { binaries, ..Test::example() }), &node);
             command.get_args().next().map(|word| word.to_string_lossy().into_owned())
         };
         assert_eq!(first("old/whitewater").as_deref(), Some("node"));

@@ -14,15 +14,24 @@ mod status;
 use crate::{
     checker::replicas::Dump,
     client::{
-        Client, ClientSpec, Endpoint,
+        Client, ClientSpec, Endpoint, OperationKind,
         resp::{RespMapping, StandardMapping},
     },
     future::within,
-    system::{Action, ActionTarget, BoxFuture, NodeSpec, NodeStatus, Profile, Program, System},
-    test::{Test, VALUE_BYTES},
+    system::{
+        Action, ActionTarget, BoxFuture, Capabilities, Inspector, NodeSpec, NodeStatus, Operator, Profile, Program,
+        RoleSpec, Startup, System, SystemSpec,
+    },
+    test::{RunSpec, VALUE_BYTES},
 };
 use client::RedisClient;
-use std::{io, net::SocketAddr, process::Command, sync::Arc, time::Duration};
+use std::{
+    io,
+    net::SocketAddr,
+    process::Command,
+    sync::{Arc, LazyLock},
+    time::Duration,
+};
 
 /// The program is also Sentinel.
 const SERVER: Program = Program { name: "redis-server", package: "redis-server" };
@@ -40,45 +49,26 @@ const FAIL_OVER: Duration = Duration::from_secs(10);
 pub struct RedisSentinelSystem;
 
 impl System for RedisSentinelSystem {
-    fn name(&self) -> &'static str {
-        "redis-sentinel"
+    fn spec(&self) -> &SystemSpec {
+        static SPEC: LazyLock<SystemSpec> = LazyLock::new(|| SystemSpec {
+            first_role: RoleSpec { process_names: vec!["sentinel".to_owned()], ..RoleSpec::default() },
+            actions: operator::ACTIONS
+                .map(|name| Action { name: name.to_owned(), target: ActionTarget::One, role: None })
+                .into(),
+            takes_long_numbers: true,
+            ..SystemSpec::new("redis-sentinel", "Redis with Sentinel, from Debian's package redis-server", &[SERVER])
+        });
+        &SPEC
     }
 
-    fn summary(&self) -> &'static str {
-        "Redis with Sentinel, from Debian's package redis-server"
+    fn profile(&self, test: &RunSpec) -> Profile {
+        Profile { redirects_clients: true, value_bytes_max: Some(VALUE_BYTES.1), ..Profile::sandboxed(test, FAIL_OVER) }
     }
 
-    fn profile(&self, test: &Test) -> Option<Profile> {
-        Some(Profile {
-            redirects_clients: true,
-            value_bytes_max: Some(VALUE_BYTES.1),
-            ..Profile::sandboxed(test, FAIL_OVER)
-        })
-    }
-
-    fn programs(&self) -> &'static [Program] {
-        &[SERVER]
-    }
-
-    fn command(&self, test: &Test, node: &NodeSpec) -> Command {
+    fn command(&self, test: &RunSpec, node: &NodeSpec) -> Command {
         let mut command = SERVER.command(test);
         command.arg(configuration::file(node, "redis.conf", configuration::server));
         command
-    }
-
-    fn other_commands(&self, test: &Test, node: &NodeSpec) -> Vec<(String, Command)> {
-        let mut command = SERVER.command(test);
-        command.arg(configuration::file(node, "sentinel.conf", configuration::sentinel)).arg("--sentinel");
-        vec![("sentinel".to_owned(), command)]
-    }
-
-    fn process_names(&self, _: Option<&str>) -> Vec<String> {
-        vec!["sentinel".to_owned()]
-    }
-
-    fn prepare(&self, nodes: &[Endpoint]) -> BoxFuture<'static, io::Result<()>> {
-        let servers = nodes.iter().map(|node| node.address).collect();
-        Box::pin(status::watch(servers))
     }
 
     fn status(&self, client: SocketAddr, limit: Duration) -> BoxFuture<'static, io::Result<NodeStatus>> {
@@ -89,22 +79,35 @@ impl System for RedisSentinelSystem {
         Box::new(RedisClient::new(spec, mapping))
     }
 
-    fn takes_long_numbers(&self) -> bool {
-        true
+    fn offers(&self, kind: OperationKind, _function: &str) -> bool {
+        StandardMapping::supports(kind) || matches!(kind, OperationKind::Lease | OperationKind::Jobs)
     }
 
-    fn offers_extra(&self, function: &str) -> bool {
-        StandardMapping::EXTRA_FUNCTIONS.contains(&function) || coordination::FUNCTIONS.contains(&function)
+    fn capabilities(&self) -> Capabilities<'_> {
+        Capabilities { startup: self, operator: self, inspector: self, ..Capabilities::default() }
+    }
+}
+
+impl Startup for RedisSentinelSystem {
+    fn other_commands(&self, test: &RunSpec, node: &NodeSpec) -> Vec<(String, Command)> {
+        let mut command = SERVER.command(test);
+        command.arg(configuration::file(node, "sentinel.conf", configuration::sentinel)).arg("--sentinel");
+        vec![("sentinel".to_owned(), command)]
     }
 
-    fn actions(&self) -> Vec<Action> {
-        operator::ACTIONS.map(|name| Action { name: name.to_owned(), target: ActionTarget::One, role: None }).into()
+    fn prepare(&self, nodes: &[Endpoint]) -> BoxFuture<'static, io::Result<()>> {
+        let servers = nodes.iter().map(|node| node.address).collect();
+        Box::pin(status::watch(servers))
     }
+}
 
+impl Operator for RedisSentinelSystem {
     fn act(&self, action: &str, node: &NodeSpec) -> BoxFuture<'static, io::Result<()>> {
         Box::pin(within(FAIL_OVER, operator::act(action.to_owned(), node.control)))
     }
+}
 
+impl Inspector for RedisSentinelSystem {
     fn dump(&self, node: &NodeSpec) -> Option<BoxFuture<'static, io::Result<Dump>>> {
         Some(Box::pin(operator::dump(node.control)))
     }

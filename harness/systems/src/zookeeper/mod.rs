@@ -8,10 +8,10 @@ mod transaction;
 
 use crate::{
     checker::replicas::Dump,
-    client::{Client, ClientSpec, ConnectionClient, Endpoint, resp::RespMapping},
+    client::{Client, ClientSpec, ConnectionClient, Endpoint, OperationKind, resp::RespMapping},
     future::within,
-    system::{BoxFuture, NodeSpec, NodeStatus, Profile, Program, System},
-    test::Test,
+    system::{BoxFuture, Capabilities, Inspector, NodeSpec, NodeStatus, Profile, Program, Startup, System, SystemSpec},
+    test::RunSpec,
 };
 use client::ZooKeeperConnection;
 use session::Session;
@@ -21,7 +21,7 @@ use std::{
     net::SocketAddr,
     path::{Path, PathBuf},
     process::Command,
-    sync::Arc,
+    sync::{Arc, LazyLock},
     time::Duration,
 };
 use transaction::Step;
@@ -46,34 +46,44 @@ const FAIL_OVER: Duration = Duration::from_secs(10);
 pub struct ZooKeeperSystem;
 
 impl System for ZooKeeperSystem {
-    fn name(&self) -> &'static str {
-        "zookeeper"
+    fn spec(&self) -> &SystemSpec {
+        static SPEC: LazyLock<SystemSpec> = LazyLock::new(|| SystemSpec {
+            takes_long_numbers: true,
+            ..SystemSpec::new("zookeeper", "ZooKeeper, from Debian's package zookeeper", &[JAVA, SERVER])
+        });
+        &SPEC
     }
 
-    fn summary(&self) -> &'static str {
-        "ZooKeeper, from Debian's package zookeeper"
-    }
-
-    fn profile(&self, test: &Test) -> Option<Profile> {
+    fn profile(&self, test: &RunSpec) -> Profile {
         // A request may have 1 MiB.
-        Some(Profile {
-            reads_at_every_node: true,
-            value_bytes_max: Some(1_000_000),
-            ..Profile::sandboxed(test, FAIL_OVER)
-        })
+        Profile { reads_at_every_node: true, value_bytes_max: Some(1_000_000), ..Profile::sandboxed(test, FAIL_OVER) }
     }
 
-    fn programs(&self) -> &'static [Program] {
-        &[JAVA, SERVER]
-    }
-
-    fn command(&self, test: &Test, node: &NodeSpec) -> Command {
+    fn command(&self, test: &RunSpec, node: &NodeSpec) -> Command {
         let mut command = JAVA.command(test);
         command.args(JAVA_OPTIONS).arg("-cp").arg(class_path(&SERVER.path(test).unwrap_or_default()));
         command.arg(MAIN).arg(configuration::write(node));
         command
     }
 
+    fn status(&self, client: SocketAddr, limit: Duration) -> BoxFuture<'static, io::Result<NodeStatus>> {
+        Box::pin(within(limit, status::ask(client)))
+    }
+
+    fn client(&self, spec: ClientSpec, mapping: Arc<dyn RespMapping>) -> Box<dyn Client> {
+        Box::new(ConnectionClient::<ZooKeeperConnection>::new(spec, mapping))
+    }
+
+    fn offers(&self, kind: OperationKind, _function: &str) -> bool {
+        kind.is_standard() || kind == OperationKind::Delete
+    }
+
+    fn capabilities(&self) -> Capabilities<'_> {
+        Capabilities { startup: self, inspector: self, ..Capabilities::default() }
+    }
+}
+
+impl Startup for ZooKeeperSystem {
     fn prepare(&self, nodes: &[Endpoint]) -> BoxFuture<'static, io::Result<()>> {
         // Java loads most classes with the first requests, which can take more than a second.
         let members: Vec<_> = nodes.iter().map(|node| node.address).collect();
@@ -85,23 +95,9 @@ impl System for ZooKeeperSystem {
             Ok(())
         })
     }
+}
 
-    fn status(&self, client: SocketAddr, limit: Duration) -> BoxFuture<'static, io::Result<NodeStatus>> {
-        Box::pin(within(limit, status::ask(client)))
-    }
-
-    fn client(&self, spec: ClientSpec, mapping: Arc<dyn RespMapping>) -> Box<dyn Client> {
-        Box::new(ConnectionClient::<ZooKeeperConnection>::new(spec, mapping))
-    }
-
-    fn takes_long_numbers(&self) -> bool {
-        true
-    }
-
-    fn offers_extra(&self, function: &str) -> bool {
-        function == "delete"
-    }
-
+impl Inspector for ZooKeeperSystem {
     fn dump(&self, node: &NodeSpec) -> Option<BoxFuture<'static, io::Result<Dump>>> {
         let member = node.control;
         Some(Box::pin(async move { Session::open(member).await?.dump().await.map_err(io::Error::other) }))

@@ -23,6 +23,20 @@ pub trait RespMapping: Send + Sync {
     }
 }
 
+impl<M: RespMapping + ?Sized> RespMapping for Arc<M> {
+    fn greeting(&self) -> Option<Command> {
+        (**self).greeting()
+    }
+
+    fn command(&self, operation: &Invocation) -> Command {
+        (**self).command(operation)
+    }
+
+    fn completion(&self, operation: &Invocation, reply: &Reply) -> Completion {
+        (**self).completion(operation, reply)
+    }
+}
+
 /// A [`RespClient`] with a mapping.
 pub struct OperationClient {
     client: RespClient,

@@ -28,7 +28,7 @@ pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
 }]);
 
 async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault) {
-    let (cluster, actions) = (context.cluster, context.cluster.system().actions());
+    let (cluster, actions) = (context.cluster, context.cluster.system().spec().actions.clone());
     let named = planned.parameters.name(ACTION.name).map(|name| actions.iter().find(|action| action.name == name));
     let Some(action) = named.unwrap_or_else(|| actions.get(planned.random as usize % actions.len().max(1))) else {
         fault.evidence.note = "the system has no such action".to_owned();
@@ -61,7 +61,9 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
 
     let started = context.now();
     context.begin(fault, "");
-    let acts = join_all(nodes.iter().map(|node| cluster.system().act(&action.name, cluster.spec(node))));
+    let acts = join_all(
+        nodes.iter().map(|node| cluster.system().capabilities().operator.act(&action.name, cluster.spec(node))),
+    );
     let outcomes = tokio::select! {
         outcomes = acts => outcomes,
         _ = context.wait_until(NEVER_NS) => {

@@ -270,7 +270,7 @@ fn is_unknown(planned: &PlannedFault) -> bool {
 
 /// Returns the file to damage, and the range of its bytes that matter.
 fn locate(cluster: &Cluster, data: &Path, planned: &PlannedFault, random: u64) -> io::Result<(PathBuf, Range<u64>)> {
-    match cluster.system().data_files() {
+    match cluster.system().capabilities().data_files {
         Some(files) => files.locate(data, planned.parameters.word(FILE.name)),
         None => choose(data, planned.parameters.files(FILE.name), random),
     }

@@ -106,7 +106,8 @@ async fn dies(cluster: &Cluster, victim: &Victim, limit: Duration, point: &str) 
     let Victim { node, pid } = victim;
     let Some(ended) = cluster.await_own_end(node, *pid, limit).await else { return Ok(false) };
     let stderr = cluster.last_output(node);
-    let is_crash = cluster.system().inner_faults().is_some_and(|faults| faults.has_died_at(point, &stderr));
+    let is_crash =
+        cluster.system().capabilities().inner_faults.is_some_and(|faults| faults.has_died_at(point, &stderr));
     match ended.status.signal() {
         Some(9) if is_crash => Ok(true),
         _ => Err(format!("{node} ended otherwise ({})", ended.status)),

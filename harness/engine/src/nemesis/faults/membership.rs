@@ -98,7 +98,8 @@ pub(super) type Members = BTreeSet<String>;
 async fn change_members(context: &NemesisContext<'_>, wish: Wish, planned: &PlannedFault, fault: &mut Fault) {
     let (mut are_changed, cluster) = (context.operator.lock().await, context.cluster);
     let founders: Members = cluster.test().first_nodes().into_iter().collect();
-    let rejoins = cluster.system().membership().is_some_and(|members| members.joining() != Joining::WithData);
+    let rejoins =
+        cluster.system().capabilities().membership.is_some_and(|members| members.joining() != Joining::WithData);
     let mut wanted = founders.clone();
     let mut notes = Vec::new();
     if let Some(reason) = obstacle(context, planned, if wish == Wish::Grow { 1 } else { 3 }) {

@@ -208,7 +208,7 @@ async fn enter_losses(cluster: &Cluster, victim: &Victim, loss: Loss, fault: &mu
         },
         None => {
             let stderr = cluster.last_output(node);
-            cluster.system().inner_faults().map_or_else(Vec::new, |faults| faults.unsynced(&stderr))
+            cluster.system().capabilities().inner_faults.map_or_else(Vec::new, |faults| faults.unsynced(&stderr))
         }
     };
     for (name, number) in numbers {

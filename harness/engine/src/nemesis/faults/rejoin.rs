@@ -125,7 +125,8 @@ impl<'a> Rejoiner<'a> {
         patience: &mut Patience<'_>,
     ) -> Result<bool, String> {
         let (cluster, others) = (self.context.cluster, self.members.clone());
-        let starts_first = cluster.system().membership().is_some_and(|it| it.joining() == Joining::EmptyBeforeRequest);
+        let starts_first =
+            cluster.system().capabilities().membership.is_some_and(|it| it.joining() == Joining::EmptyBeforeRequest);
         let add = Change::Add(node, cluster.spec(node).listen, cluster.client_address(node));
         let mut changes = vec![Change::Promote(node), add];
         if !head_start.is_zero() && self.ask(&changes[1], &others).await.is_ok() {

@@ -3,6 +3,7 @@
 
 use super::{kill::bring_all_back, *};
 use crate::world::Ended;
+use nix::sys::signal::Signal;
 
 /// The name of a count in the evidence.
 const IN_TIME: &str = "ended_in_time";
@@ -60,7 +61,8 @@ pub(super) async fn shut_down(context: &NemesisContext<'_>, node: &str, grace: D
     let cluster = context.cluster;
     let role = cluster.test().role_of(node).map(|role| role.name.as_str());
     let start = cluster.now();
-    let ended = cluster.end_by(node, cluster.system().stop_signal(role), grace).await;
+    let ended =
+        cluster.end_by(node, cluster.system().spec().role(role).stop_signal.unwrap_or(Signal::SIGTERM), grace).await;
     ended.inspect(|ended| cluster.note_hidden_crash(ended, start))
 }
 

@@ -7,7 +7,7 @@ use crate::{
     nemesis::are_named,
     seed,
     system::System,
-    test::{Pacing, Test},
+    test::{Pacing, RunSpec, Test},
 };
 use rand::{RngExt, seq::SliceRandom};
 
@@ -79,14 +79,15 @@ pub fn plan(test: &Test) -> Vec<PlannedFault> {
 ///
 /// # Panics
 /// As for [`plan`].
-pub fn plan_for(system: &dyn System, test: &Test) -> Vec<PlannedFault> {
+pub fn plan_for(system: &dyn System, test: &RunSpec) -> Vec<PlannedFault> {
     let mut faults = draw(test, &|kind| is_suitable(kind, system, test));
     // The user has not asked for a nemesis of `all` that the role lacks.
     if test.role.is_some() && !are_named(test, system) {
         faults.retain(|fault| is_suitable(fault.kind, system, test));
         faults = PlannedFault::number(faults);
     }
-    let actions = Vec::from_iter(system.actions().into_iter().filter(|action| test.aims_at(action.role.as_deref())));
+    let actions =
+        Vec::from_iter(system.spec().actions.iter().filter(|action| test.aims_at(action.role.as_deref())).cloned());
     role::assign_actions(&mut faults, &actions, test.seed);
     role::narrow(&mut faults, test);
     faults

@@ -74,7 +74,7 @@ pub fn nodes_of_role(role: &str, test: &Test) -> Result<Vec<String>, String> {
 pub(crate) fn candidates(fault: &PlannedFault, system: &dyn System, test: &Test) -> Vec<String> {
     let mut nodes = of_role(fault, test);
     if fault.kind.is_invasive() && fault.parameters.name(ROLE.name).is_none() {
-        nodes.retain(|node| !system.is_dependency(Some(test.role_name(node))));
+        nodes.retain(|node| !system.spec().role(Some(test.role_name(node))).is_dependency);
     }
     if let Some(process) = fault.parameters.name(PROCESS.name) {
         nodes.retain(|node| processes(node, system, test).iter().any(|name| name == process));
@@ -87,7 +87,7 @@ fn of_role(fault: &PlannedFault, test: &Test) -> Vec<String> {
 }
 
 fn processes(node: &str, system: &dyn System, test: &Test) -> Vec<String> {
-    let mut names = system.process_names(test.role_of(node).map(|role| role.name.as_str()));
+    let mut names = system.spec().role(test.role_of(node).map(|role| role.name.as_str())).process_names.clone();
     names.insert(0, MAIN_PROCESS.to_owned());
     names
 }
@@ -101,7 +101,7 @@ pub(crate) fn unknown_name(fault: &PlannedFault, system: &dyn System, test: &Tes
         (!known.iter().any(|it| it == name)).then(|| format!("{what} `{name}`{nearest}"))
     };
     if fault.kind.needs == Need::Actions {
-        let known = system.actions().into_iter().map(|action| action.name).collect();
+        let known = system.spec().actions.iter().map(|action| action.name.clone()).collect();
         return unknown("no action is named", fault.parameters.name(ACTION.name)?, known);
     }
     let process = fault.parameters.name(PROCESS.name)?;

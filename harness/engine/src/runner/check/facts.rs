@@ -11,14 +11,14 @@ use crate::{
     runner::{Clock, watch::Scans, workload::actors::CommandEnds},
     store::{Recorded, RunDir},
     system::{LogRules, Profile},
-    test::Test,
+    test::RunSpec,
     verdict::{Gap, Trouble},
     world::UnexpectedExit,
 };
 
 /// The location of the traces and the parameters for reading them.
 pub(crate) struct Sources {
-    pub(crate) test: Test,
+    pub(crate) test: RunSpec,
     pub(crate) run: RunDir,
     pub(crate) epoch: u64,
     /// The time on the machine's clock up to which traces are read.

@@ -199,7 +199,7 @@ fn results(
         faults: facts.progress.faults,
         proxies: facts.proxies,
         aftermath: facts.progress.aftermath,
-        reproduce: facts.sources.test.reproduce,
+        reproduce: facts.sources.test.base.reproduce,
         epoch: facts.sources.epoch,
         ..Results::default()
     }

@@ -45,7 +45,7 @@ pub(crate) async fn save(run: &RunDir, cluster: &Cluster, clock: Clock, results:
     let Some((moment, violation)) = timed.min_by_key(|(moment, _)| *moment) else { return Ok(()) };
     let period = (moment.checked_sub(BEFORE).unwrap_or(moment), moment + AFTER);
     let described = |(link, seen): (Link, SeenMessage)| {
-        let message = cluster.system().describe_message(seen.start());
+        let message = cluster.system().capabilities().inspector.describe_message(seen.start());
         let message = message.unwrap_or_else(|| format!("{} bytes", seen.bytes));
         MessageLine { time: clock.time(seen.moment), from: link.from, to: link.to, passage: seen.passage, message }
     };

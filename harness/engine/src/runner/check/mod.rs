@@ -107,7 +107,7 @@ impl TestRun<'_> {
             failed_start: self.cluster.failed_start_after_fault().map(|(time, module)| (clock.time(time), module)),
             assertions,
             raft_messages: raft_messages::judge(self.cluster, clock, &mut progress.gaps).await,
-            log_rules: self.system.log_rules(),
+            log_rules: self.system.spec().log_rules.clone(),
             clock,
             scans: self.watchers.scans(),
             workload_end: progress.workload_end.unwrap_or_else(|| clock.now()),

@@ -9,13 +9,13 @@ use crate::{
     },
     span::Span,
     store::replace_json,
-    test::Test,
+    test::{RunSpec, Test},
 };
 use std::{collections::BTreeSet, time::Duration};
 
 impl TestRun<'_> {
     /// Returns the test with what the run has observed, so that it can be replayed and judged again.
-    pub(super) fn as_observed(&self, clients: &Clients, leaders: &Leaders, progress: &Progress) -> Test {
+    pub(super) fn as_observed(&self, clients: &Clients, leaders: &Leaders, progress: &Progress) -> RunSpec {
         let announced = self.cluster.stops().into_iter().filter(|stop| stop.is_announced);
         let time = |instant| clients.clock.time(instant);
         let stops = announced.map(|stop| (stop.exit.node, time(stop.exit.noticed), stop.back.map_or(u64::MAX, time)));
@@ -29,7 +29,8 @@ impl TestRun<'_> {
             (node, from, back.unwrap_or(u64::MAX))
         });
         let stops = stops.chain(crashes);
-        let mut test = Test { clients: Some(clients.counts.observed()), stops: stops.collect(), ..self.test.clone() };
+        let mut test =
+            self.test.with(|base| Test { clients: Some(clients.counts.observed()), stops: stops.collect(), ..base });
         if test.is_cued() {
             let nemeses = BTreeSet::from_iter(progress.faults.iter().map(|fault| fault.nemesis.clone()));
             (test.nemesis, test.time_limit_ms) =
@@ -58,7 +59,7 @@ impl TestRun<'_> {
         test
     }
 
-    pub(crate) fn revise(&self, test: &Test) {
+    pub(crate) fn revise(&self, test: &RunSpec) {
         if let Err(error) = replace_json(&self.run.test(), test) {
             self.watchers.warn(format!("test.json cannot be written: {error}"));
         }

@@ -3,7 +3,7 @@
 
 use super::service::wait_for_service;
 use crate::{
-    client::{DataType, Endpoint},
+    client::{Endpoint, OperationKind},
     cluster::Cluster,
     net::{Distribution, Rule},
     span::Span,
@@ -34,7 +34,7 @@ struct Progress {
 
 /// Waits until each node has the entries that are committed by now. Returns a sentence for each one that comes no closer,
 /// although the cluster serves. Adds a remark on the nodes that it cannot check.
-pub(crate) async fn find(cluster: &Cluster, data: DataType, is_healed: bool, gaps: &mut Vec<Gap>) -> Vec<String> {
+pub(crate) async fn find(cluster: &Cluster, kind: OperationKind, is_healed: bool, gaps: &mut Vec<Gap>) -> Vec<String> {
     let test = cluster.test();
     let has_messages = cluster.monitor().is_some_and(|monitor| monitor.checker().role(0).is_some());
     if !(test.has_probes() && test.demands_service() && (has_messages || cluster.profile().reports_applied)) {
@@ -62,14 +62,14 @@ pub(crate) async fn find(cluster: &Cluster, data: DataType, is_healed: bool, gap
     let (links, delay) = (cluster.links(), DELAY_MAX.min(test.fail_over() / DELAYS_PER_FAIL_OVER));
     let rule = Rule::Delay { delay, jitter: Duration::ZERO, distribution: Distribution::Uniform };
     let rule = test.deterministic.then(|| links.add_rule(&Vec::from_iter(links.counters().into_keys()), rule));
-    let failures = await_all(cluster, data, shown, gaps).await;
+    let failures = await_all(cluster, kind, shown, gaps).await;
     rule.into_iter().for_each(|rule| links.remove_rule(rule));
     failures
 }
 
 async fn await_all(
     cluster: &Cluster,
-    data: DataType,
+    kind: OperationKind,
     mut behind: BTreeMap<String, Progress>,
     gaps: &mut Vec<Gap>,
 ) -> Vec<String> {
@@ -86,7 +86,7 @@ async fn await_all(
         pause = PAUSES[1].min(2 * pause);
         // Some leaders turn to a follower only with new entries.
         if pause == PAUSES[1]
-            && let Err(error) = wait_for_service(cluster.system(), data, &nodes, nodes.len(), timeout, patience).await
+            && let Err(error) = wait_for_service(cluster.system(), kind, &nodes, nodes.len(), timeout, patience).await
         {
             return vec![format!("the healed cluster served, and then did not for {}: {error}", Span(patience))];
         }

@@ -55,7 +55,7 @@ impl TestRun<'_> {
             tokio::select! {
                 biased;
                 () = told(&self.interrupt) => {}
-                behind = laggards::find(self.cluster, self.workload.data(), is_healed, &mut progress.gaps) => failures = behind,
+                behind = laggards::find(self.cluster, self.workload.kind(), is_healed, &mut progress.gaps) => failures = behind,
             }
         }
         if failures.is_empty() {
@@ -111,8 +111,8 @@ impl TestRun<'_> {
             limit = limit.min(INTERRUPTED_RECOVERY_MAX);
         }
         let timeout = Duration::from_millis(self.test.operation_timeout_ms);
-        let (data, homes) = (self.workload.data(), core.homes);
-        let served = await_service(&**self.system, data, &core.nodes, homes, timeout, limit);
+        let (kind, homes) = (self.workload.kind(), core.homes);
+        let served = await_service(&**self.system, kind, &core.nodes, homes, timeout, limit);
         tokio::select! {
             served = served => served.map_err(|error| {
                 let (limit, all) = (humantime::format_duration(limit), self.cluster.nodes().len());
@@ -134,7 +134,9 @@ impl TestRun<'_> {
     /// Runs the system's own check, if it has one. A cluster that has not recovered would fail it for that reason alone.
     async fn own_check(&self, clients: &Clients, has_recovered: bool) -> Result<Option<CheckResult>, RunError> {
         let first = self.cluster.spec(&self.cluster.nodes()[0]);
-        let Some(check) = self.system.own_check(first, &self.run.history()) else { return Ok(None) };
+        let Some(check) = self.system.capabilities().inspector.own_check(first, &self.run.history()) else {
+            return Ok(None);
+        };
         let skipped = |why: &str| CheckResult::not_judged(format!("the check did not run: {why}"));
         if !has_recovered {
             return Ok(Some(skipped("the cluster had not recovered")));

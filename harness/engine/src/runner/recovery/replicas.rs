@@ -34,7 +34,10 @@ struct Round {
 }
 
 pub(crate) async fn compare(cluster: &Cluster, clients: &Clients, is_healed: bool) -> Comparison {
-    let nodes = cluster.nodes().iter().filter(|node| cluster.system().dump(cluster.spec(node)).is_some());
+    let nodes = cluster
+        .nodes()
+        .iter()
+        .filter(|node| cluster.system().capabilities().inspector.dump(cluster.spec(node)).is_some());
     let (damaged, nodes): (Vec<_>, Vec<_>) = nodes.map(String::as_str).partition(|it| cluster.has_damaged_data(it));
     match damaged.len() + nodes.len() {
         1 if cluster.nodes().len() > 1 => return skipped(Topic::Replicas, ": only one node has `digest` or `dump`"),
@@ -90,10 +93,16 @@ impl Round {
 
     async fn read(&self, cluster: &Cluster, clients: &Clients, node: &str) -> std::io::Result<Replica> {
         let start = clients.clock.now();
-        let dump = cluster.system().dump(cluster.spec(node)).ok_or(std::io::ErrorKind::Unsupported)?;
+        let dump = cluster
+            .system()
+            .capabilities()
+            .inspector
+            .dump(cluster.spec(node))
+            .ok_or(std::io::ErrorKind::Unsupported)?;
         let dump = within(cluster.start_limit(), dump).await?;
         let end = clients.clock.now();
-        let are_sets = matches!(clients.workload.data(), DataType::Set | DataType::GrowingSet | DataType::Broadcast);
+        let are_sets =
+            matches!(clients.workload.kind().data(), DataType::Set | DataType::GrowingSet | DataType::Broadcast);
         let entries = Entries::of(&dump.content, are_sets);
         let unchanged = self.replicas.iter().find(|last| last.node == node && last.entries == entries);
         let since = unchanged.map_or(end, |last| last.since);

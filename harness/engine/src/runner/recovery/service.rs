@@ -1,7 +1,7 @@
 //! Checks whether a healed cluster serves again.
 
 use crate::{
-    client::{Answer, Client, ClientSpec, DataType, Endpoint, ReadConsistency, resp::StandardMapping},
+    client::{Answer, Client, ClientSpec, DataType, Endpoint, OperationKind, ReadConsistency, resp::StandardMapping},
     future::join_all,
     history::{Invocation, Outcome},
     outcome::TIMEOUT,
@@ -39,34 +39,35 @@ pub(crate) fn patient(timeout: Duration, limit: Duration) -> Duration {
 }
 
 /// Waits until the cluster serves a write and then a read of a register, and returns how long that took. If the system
-/// does not offer these, an operation on the workload's type of `data` has to succeed. A client tries at each of the first
+/// does not offer these, an operation of the workload's `kind` has to succeed. A client tries at each of the first
 /// `homes` nodes. Its operations are not part of the history, and the time of its start does not count.
 ///
 /// # Errors
 /// If no attempt succeeded within `limit`. The error is that of the last attempt.
 pub async fn wait_for_service(
     system: &dyn System,
-    data: DataType,
+    kind: OperationKind,
     nodes: &Arc<[Endpoint]>,
     homes: usize,
     timeout: Duration,
     limit: Duration,
 ) -> Result<Duration, String> {
-    await_service(system, data, nodes, homes, timeout, limit).await.map_err(|error| error.sentence)
+    await_service(system, kind, nodes, homes, timeout, limit).await.map_err(|error| error.sentence)
 }
 
 /// As [`wait_for_service`], with the outcome of the last attempt.
 pub(crate) async fn await_service(
     system: &dyn System,
-    data: DataType,
+    kind: OperationKind,
     nodes: &Arc<[Endpoint]>,
     homes: usize,
     timeout: Duration,
     limit: Duration,
 ) -> Result<Duration, NotServed> {
     let timeout = patient(timeout, limit);
-    let has_register = ["write", "read"].iter().all(|function| system.offers(DataType::Register, function));
-    let data = if has_register { DataType::Register } else { data };
+    let has_register = ["write", "read"].iter().all(|function| system.offers(OperationKind::REGISTER, function));
+    let kind = if has_register { OperationKind::REGISTER } else { kind };
+    let data = kind.data();
     let (reads, concurrency, start) = (ReadConsistency::Leader, homes as u64, Instant::now());
     let (success, mut served) = mpsc::unbounded_channel();
     let attempts = (0..concurrency).map(|process| {
@@ -81,7 +82,7 @@ pub(crate) async fn await_service(
                 let (is_ready, took) = (client.prepare().await, begun.elapsed());
                 starting = if is_ready { starting.max(took) } else { starting };
                 let timeout = timeout.min((limit + starting).saturating_sub(start.elapsed()).max(PAUSE));
-                match serves(&mut *client, &operations(system, data, attempt * concurrency + process), timeout).await {
+                match serves(&mut *client, &operations(kind, attempt * concurrency + process), timeout).await {
                     Ok(()) => drop(success.send(start.elapsed().saturating_sub(starting))),
                     Err(error) => {
                         last = error;
@@ -126,14 +127,18 @@ async fn serves(client: &mut dyn Client, operations: &[Invocation], timeout: Dur
 }
 
 /// Returns operations that show whether the system serves, and that do not affect those of a workload.
-fn operations(system: &dyn System, data: DataType, attempt: u64) -> Vec<Invocation> {
-    let has_instead = |extra, usual| system.offers_extra(extra) && !system.offers(data, usual);
+fn operations(kind: OperationKind, attempt: u64) -> Vec<Invocation> {
+    let (f, value) = match kind {
+        OperationKind::Watch => ("write", json!([KEY, attempt])),
+        OperationKind::Lease => ("grant", json!([format!("{KEY}{attempt}"), [FIRST_HOLDER + attempt, 1000]])),
+        OperationKind::Jobs => ("submit", json!([KEY, attempt])),
+        OperationKind::Data(_) | OperationKind::Delete | OperationKind::Remove => return on_data(kind.data(), attempt),
+    };
+    vec![Invocation::new(f, value)]
+}
+
+fn on_data(data: DataType, attempt: u64) -> Vec<Invocation> {
     let (f, value) = match data {
-        DataType::Register if has_instead("watch", "read") => ("write", json!([KEY, attempt])),
-        DataType::Register if has_instead("grant", "write") => {
-            ("grant", json!([format!("{KEY}{attempt}"), [FIRST_HOLDER + attempt, 1000]]))
-        }
-        DataType::Queue if has_instead("submit", "enqueue") => ("submit", json!([KEY, attempt])),
         DataType::Register => {
             return vec![Invocation::new("write", json!([KEY, attempt])), Invocation::new("read", json!([KEY, null]))];
         }

@@ -67,7 +67,7 @@ impl TestRun<'_> {
                     sleep(POLL).await;
                 }
             }
-            await_cluster(cluster, self.workload.data()).await
+            await_cluster(cluster, self.workload.kind()).await
         };
         let crashed = async {
             while cluster.unexpected_exits().is_empty() {
@@ -91,7 +91,7 @@ impl TestRun<'_> {
                 homes: self.nodes.len(),
                 process,
                 concurrency: self.test.concurrency as u64,
-                data: self.workload.data(),
+                data: self.workload.kind().data(),
                 reads: self.reads(),
             };
             self.system.client(spec, Arc::new(Arc::clone(&self.workload)))
@@ -101,7 +101,7 @@ impl TestRun<'_> {
 
     async fn await_nodes(&self) -> Result<(), NotUp> {
         assertions::await_setup(self.cluster, self.kind, self.watchers).await.map_err(NotUp::System)?;
-        match await_cluster(self.cluster, self.workload.data()).await {
+        match await_cluster(self.cluster, self.workload.kind()).await {
             Err(NotUp::System(sentence)) if !self.test.demands_service() => self.watchers.warn(sentence),
             up => up?,
         }

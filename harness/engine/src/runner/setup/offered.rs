@@ -8,13 +8,9 @@ use crate::{system::System, workload::Workload};
 /// If the workload needs one of them. The error is a sentence that names it.
 pub fn offered(mut workload: Box<dyn Workload>, system: &dyn System) -> Result<Box<dyn Workload>, String> {
     for function in workload.functions() {
-        let is_offered = match workload.extra_functions().contains(function) {
-            true => system.offers_extra(function),
-            false => system.offers(workload.data(), function),
-        };
-        if !is_offered {
+        if !system.offers(workload.kind().defining(function), function) {
             workload = workload.without(function).ok_or_else(|| {
-                let (workload, system) = (workload.name(), system.name());
+                let (workload, system) = (workload.name(), &system.spec().name);
                 format!("the workload {workload} needs `{function}`, which {system} does not offer")
             })?;
         }
@@ -27,10 +23,10 @@ mod tests {
     use super::*;
     use crate::{
         checker::Checker,
-        client::DataType,
+        client::OperationKind,
         generator::{Generator, Sequence},
-        system::{BoxFuture, NodeSpec, NodeStatus},
-        test::Test,
+        system::{BoxFuture, NodeSpec, NodeStatus, Profile, SystemSpec},
+        test::RunSpec,
     };
     use std::{io, net::SocketAddr, process::Command, time::Duration};
 
@@ -47,7 +43,7 @@ mod tests {
         fn without(&self, function: &str) -> Option<Box<dyn Workload>> {
             (function == "cas").then(|| Box::new(Register(&["read", "write"])) as Box<dyn Workload>)
         }
-        fn generator(&self, _test: &Test) -> Box<dyn Generator> {
+        fn generator(&self, _test: &RunSpec) -> Box<dyn Generator> {
             Box::new(Sequence::default())
         }
         fn checkers(&self) -> Vec<Box<dyn Checker>> {
@@ -56,30 +52,31 @@ mod tests {
     }
 
     /// A system that offers only these functions, on registers.
-    struct MyKv(&'static [&'static str]);
+    struct MyKv(SystemSpec, &'static [&'static str]);
 
     impl System for MyKv {
-        fn name(&self) -> &'static str {
-            "mykv"
+        fn spec(&self) -> &SystemSpec {
+            &self.0
         }
-        fn summary(&self) -> &'static str {
-            ""
+        fn profile(&self, test: &RunSpec) -> Profile {
+            Profile::new(test, test.fail_over())
         }
-        fn command(&self, _test: &Test, _node: &NodeSpec) -> Command {
+        fn command(&self, _test: &RunSpec, _node: &NodeSpec) -> Command {
             Command::new("false")
         }
         fn status(&self, _client: SocketAddr, _timeout: Duration) -> BoxFuture<'static, io::Result<NodeStatus>> {
             Box::pin(async { Err(io::ErrorKind::Unsupported.into()) })
         }
-        fn offers(&self, data: DataType, function: &str) -> bool {
-            data == DataType::Register && self.0.contains(&function)
+        fn offers(&self, kind: OperationKind, function: &str) -> bool {
+            kind == OperationKind::REGISTER && self.1.contains(&function)
         }
     }
 
     #[test]
     fn what_a_system_does_not_offer_is_left_out_or_refused() {
         let all = &["read", "write", "cas"];
-        let functions = |offers| offered(Box::new(Register(all)), &MyKv(offers)).map(|workload| workload.functions());
+        let system = |offers| MyKv(SystemSpec::new("mykv", "", &[]), offers);
+        let functions = |offers| offered(Box::new(Register(all)), &system(offers)).map(|workload| workload.functions());
         assert_eq!(functions(all), Ok(all.as_slice()));
         assert_eq!(functions(&["read", "write"]), Ok(["read", "write"].as_slice()));
         let refusal = "the workload register needs `write`, which mykv does not offer";

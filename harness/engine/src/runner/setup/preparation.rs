@@ -5,8 +5,8 @@ use crate::{
     nemesis::{self, PlannedFault, Schedule},
     runner::{RunError, error::save, watch::Watchers, workload::long_values::with_long_values},
     store::{RunDir, reserve},
-    system::{self, Profile, System},
-    test::{NetworkKind, Test},
+    system::{self, System},
+    test::{NetworkKind, RunSpec},
     workload::Workload,
 };
 use std::{collections::BTreeMap, fs};
@@ -19,7 +19,7 @@ const RESULTS_BYTES: usize = 256 << 10;
 /// # Errors
 /// If the system lacks what the workload or a fault needs.
 pub(crate) fn complete(
-    test: &mut Test,
+    test: &mut RunSpec,
     system: &dyn System,
     workload: Box<dyn Workload>,
     plan: &[PlannedFault],
@@ -27,7 +27,7 @@ pub(crate) fn complete(
     if test.deterministic && !simulator::guest::is_inside() {
         return Err(RunError::Refused("a deterministic test has to be started with `simulation::run`".to_owned()));
     }
-    let profile = Profile::of(system, test);
+    let profile = system.profile(test);
     test.adopt(profile.conventions);
     let workload = offered(workload, system).map_err(RunError::Refused)?;
     let workload = with_long_values(workload, test.value_bytes).map_err(RunError::Refused)?;
@@ -36,17 +36,19 @@ pub(crate) fn complete(
     }
     if !profile.network.map_or(NetworkKind::ALL.contains(&test.network), |only| only == test.network) {
         return Err(RunError::Refused(match profile.network {
-            Some(NetworkKind::Sandbox) => format!("{} runs only in a sandbox: use --network sandbox", system.name()),
-            _ => format!("{} cannot run in the network `{}`", system.name(), test.network.name()),
+            Some(NetworkKind::Sandbox) => {
+                format!("{} runs only in a sandbox: use --network sandbox", system.spec().name)
+            }
+            _ => format!("{} cannot run in the network `{}`", system.spec().name, test.network.name()),
         }));
     }
     if test.faults_at_start && !system::can_have_faults_at_start(system, test) {
         return Err(RunError::Refused(format!(
             "{} cannot have faults in its first start: --faults-at-start needs a system file with a server, and without `setup`, `setup_complete`, `first_command` and a command `first_`",
-            system.name()
+            system.spec().name
         )));
     }
-    if let Some(missing) = system::missing(system.programs(), test) {
+    if let Some(missing) = system::missing(system.spec().programs, test) {
         return Err(RunError::Refused(missing));
     }
     // A replay keeps what its run has observed, if the system's own time is only assumed.
@@ -61,7 +63,7 @@ pub(crate) fn complete(
 
 /// Writes the files with which a run can be replayed however it ends.
 pub(crate) fn save_inputs(
-    test: &Test,
+    test: &RunSpec,
     plan: &[PlannedFault],
     run: &RunDir,
     watchers: &Watchers<'_>,

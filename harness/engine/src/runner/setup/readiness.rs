@@ -1,7 +1,7 @@
 //! The wait for a cluster whose nodes have started. Faults and clients must not begin before it can serve.
 
 use crate::{
-    client::{DataType, Endpoint},
+    client::{Endpoint, OperationKind},
     cluster::Cluster,
     runner::{
         recovery::service::{KEY, NotServed, await_service},
@@ -24,7 +24,7 @@ pub enum NotUp {
 }
 
 /// Waits until the cluster has its first leader or, if nodes do not say who leads, until it serves.
-pub async fn await_cluster(cluster: &Cluster, data: DataType) -> Result<(), NotUp> {
+pub async fn await_cluster(cluster: &Cluster, kind: OperationKind) -> Result<(), NotUp> {
     let (system, limit) = (cluster.system(), cluster.start_limit());
     let needs_leader = kind_of(cluster.test()).awaits_setup() && cluster.profile().names_leader;
     if !cluster.test().has_probes() && !needs_leader {
@@ -34,7 +34,7 @@ pub async fn await_cluster(cluster: &Cluster, data: DataType) -> Result<(), NotU
         let timeout = Duration::from_millis(cluster.test().operation_timeout_ms);
         let nodes: Arc<[Endpoint]> = cluster.client_endpoints().into();
         let homes = nodes.iter().filter(|node| cluster.nodes().contains(&node.name)).count();
-        let served = await_service(system, data, &nodes, homes, timeout, limit).await;
+        let served = await_service(system, kind, &nodes, homes, timeout, limit).await;
         let sentence = |NotServed { sentence: error, has_timed_out, .. }| {
             let option = if has_timed_out { "--operation-timeout" } else { "--recovery" };
             let key = if cluster.profile().has_user_probes {

@@ -291,7 +291,7 @@ impl Clients {
         invocation: &Invocation,
         timeout: Duration,
     ) -> io::Result<(Event, bool)> {
-        let marker = Marks::marker(self.workload.data(), self.system.takes_long_numbers());
+        let marker = Marks::marker(self.workload.kind().data(), self.system.spec().takes_long_numbers);
         let Answer { node, completion, is_unavailable } = match (self.workload.value_bytes(), marker) {
             (Some(most), _) => long_values::call(client, invocation, timeout, most).await,
             (None, Some(marker)) => {
@@ -319,7 +319,7 @@ impl Clients {
             homes: self.homes,
             process,
             concurrency: self.concurrency,
-            data: self.workload.data(),
+            data: self.workload.kind().data(),
             reads: self.reads,
         };
         self.system.client(spec, Arc::new(Arc::clone(&self.workload)))

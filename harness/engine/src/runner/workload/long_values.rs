@@ -3,11 +3,11 @@
 
 use crate::{
     checker::Checker,
-    client::{Answer, Client, DataType, ReadConsistency},
+    client::{Answer, Client, DataType, OperationKind, ReadConsistency},
     generator::{Generator, Invocation},
     history::{Operation, Outcome},
     seed,
-    test::{Test, VALUE_BYTES},
+    test::{RunSpec, VALUE_BYTES},
     workload::Workload,
 };
 use rand::RngExt;
@@ -31,10 +31,11 @@ pub fn with_long_values(workload: Box<dyn Workload>, most: Option<u64>) -> Resul
     if !(least..=greatest).contains(&most) {
         return Err(format!("--value-bytes {most} is not between {least} and {}MiB", greatest >> 20));
     }
-    if workload.data() != DataType::Register || !workload.functions().contains(&"write") {
+    if workload.kind().data() != DataType::Register || !workload.functions().contains(&"write") {
         return Err(format!("--value-bytes needs a workload of single registers, and {} is none", workload.name()));
     }
-    if let Some(function) = workload.extra_functions().first() {
+    let is_of_register = |function| workload.kind().defining(function) == OperationKind::REGISTER;
+    if let Some(function) = workload.functions().iter().copied().find(|function| !is_of_register(*function)) {
         return Err(format!("--value-bytes does not work with `{function}`, which {} needs", workload.name()));
     }
     Ok(Box::new(LongValues(workload, most)))
@@ -55,7 +56,7 @@ impl Workload for LongValues {
         self.0.functions()
     }
 
-    fn generator(&self, test: &Test) -> Box<dyn Generator> {
+    fn generator(&self, test: &RunSpec) -> Box<dyn Generator> {
         self.0.generator(test)
     }
 

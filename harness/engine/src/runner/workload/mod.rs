@@ -79,7 +79,7 @@ impl PacedRun for Pace<'_> {
         let start_ms = fault.start_ns / 1_000_000;
         if start_ms >= self.life.test.time_limit_ms {
             let time_limit_ms = (self.log.last_start() / 1_000_000) + self.life.test.fail_over().as_millis() as u64;
-            self.life.revise(&Test { time_limit_ms, ..self.life.test.clone() });
+            self.life.revise(&self.life.test.with(|base| Test { time_limit_ms, ..base }));
         }
     }
 

@@ -14,8 +14,12 @@ const RUNS_MAX: f64 = 16.0;
 impl Draw<'_> {
     /// Returns the actions that the trial can have, either the costly ones or the others.
     pub fn actions(&self, are_costly: bool) -> Vec<Action> {
-        let (system, is_allowed) = (&self.space.system, self.kinds.iter().any(|kind| kind.needs == Need::Actions));
-        system.actions().into_iter().filter(|it| is_allowed && system.is_costly(&it.name) == are_costly).collect()
+        if !self.kinds.iter().any(|kind| kind.needs == Need::Actions) {
+            return Vec::new();
+        }
+        let system = self.space.system.spec();
+        let is_costly = |action: &Action| system.costly_actions.contains(&action.name.as_str());
+        system.actions.iter().filter(|action| is_costly(action) == are_costly).cloned().collect()
     }
 
     /// Draws the actions that run throughout a trial.

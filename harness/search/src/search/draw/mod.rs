@@ -23,7 +23,7 @@ use super::{
 use crate::{
     nemesis::{self, AtCall, FaultKind, Need, Purpose},
     seed,
-    test::Test,
+    test::RunSpec,
 };
 use pattern::Step;
 use rand::{RngExt, rngs::Xoshiro256PlusPlus, seq::IndexedRandom};
@@ -123,7 +123,7 @@ impl<'a> Draw<'a> {
     }
 
     /// Returns the length of the longest fault that the budget allows. It grows with the search, so that cheap trials come first.
-    pub fn longest_fault(&self, test: &Test) -> Duration {
+    pub fn longest_fault(&self, test: &RunSpec) -> Duration {
         let affordable =
             self.costs.length_for(test, (self.left / TRIAL_PARTS / 2).min(CHEAP * (1 + self.number as u32 / 8)));
         if test.deterministic { affordable.min(TIMEOUT_MAX).max(test.fail_over()) } else { test.fail_over() }

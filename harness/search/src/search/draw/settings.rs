@@ -87,7 +87,7 @@ impl Space {
 
     /// Returns the settings of a small cluster under a moderate load.
     pub(in crate::search) fn plain_settings(&self, seed: u64) -> Settings {
-        let starts_programs = self.system.is_application() && self.usual.commands.is_some();
+        let starts_programs = self.system.spec().is_application() && self.usual.commands.is_some();
         let clients = self.clients(SMALL_CLUSTER, 1);
         Settings {
             seed,

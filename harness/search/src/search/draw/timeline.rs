@@ -11,7 +11,7 @@ use crate::{
     seed,
     shrink::cut::beginning_before,
     system::{Action, dependencies},
-    test::Test,
+    test::RunSpec,
 };
 use rand::{RngExt, seq::IndexedRandom};
 use std::time::Duration;
@@ -94,7 +94,7 @@ impl Draw<'_> {
 }
 
 /// Returns the mean time until the first of two followers notices that its leader is gone, in ms.
-fn first_timeout(test: &Test) -> f64 {
+fn first_timeout(test: &RunSpec) -> f64 {
     (2 * test.election_timeout_ms_min + test.election_timeout_ms_max) as f64 / 3.0
 }
 

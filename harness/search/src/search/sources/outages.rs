@@ -44,7 +44,7 @@ enum Novelty {
 impl Source for Outages {
     fn propose(&mut self, draw: &mut Draw<'_>, _: &mut Corpus) -> Result<Option<Trial>, String> {
         let space = draw.space;
-        if !space.system.is_application() || !space.can_aim_at_roles() {
+        if !space.system.spec().is_application() || !space.can_aim_at_roles() {
             return Ok(None);
         }
         let Some(subject) = self.next(draw) else { return Ok(None) };
@@ -83,7 +83,7 @@ impl Outages {
         let roles = BTreeSet::from_iter(space.usual.node_names().iter().map(|node| space.usual.role_name(node)));
         let mut subjects = Vec::new();
         for role in roles.into_iter().filter(|role| space.usual.aims_at(Some(role))) {
-            let is_dependency = space.system.is_dependency(Some(role));
+            let is_dependency = space.system.spec().role(Some(role)).is_dependency;
             // A finding under a fault of one role says nothing about that fault of another one.
             let kinds = if self.is_repeating { &draw.kinds } else { &space.kinds }
                 .iter()

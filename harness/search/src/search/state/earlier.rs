@@ -2,14 +2,14 @@
 //! has their old words, which must not change.
 
 use super::Gap;
-use crate::search::{
-    Case, Finding, Identity, Observed, State, Undecided, printed_folder,
-    triage::{UnusedEntry, saved::RUN},
-};
 use crate::{
     checker::Results,
+    search::{
+        Case, Finding, Identity, Observed, State, Undecided, printed_folder,
+        triage::{UnusedEntry, saved::RUN},
+    },
     store::{RunDir, read_json},
-    test::Test,
+    test::RunSpec,
     verdict::{Evidence, Topic},
 };
 use std::path::Path;
@@ -98,7 +98,7 @@ fn printed_identity(sentence: &str, folder: &Path) -> Option<Identity> {
 /// Returns the case that the saved run of a finding shows.
 fn case_of(finding: &Finding, search: &Path) -> Result<Case, String> {
     let run = RunDir::new(finding.folder(search, 0).join(RUN));
-    let (test, results): (Test, Results) = (read_json(&run.test())?, read_json(&run.results())?);
+    let (test, results): (RunSpec, Results) = (read_json(&run.test())?, read_json(&run.results())?);
     let all = Observed::all(&results, test.variant.as_deref()).into_iter();
     let fitting = all.filter(|observed| observed.symptom == finding.symptom);
     let observed = fitting.min_by_key(|observed| observed.summary != finding.summary);

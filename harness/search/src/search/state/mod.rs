@@ -34,7 +34,7 @@ use crate::{
     series::Slice,
     span::Span,
     store::{read_json, replace_json},
-    test::Test,
+    test::RunSpec,
 };
 use serde::{Deserialize, Serialize};
 use std::{
@@ -272,7 +272,7 @@ impl State {
         self.seed.wrapping_add(position).wrapping_add((self.slice_index() as u64) << 40)
     }
 
-    pub(super) fn count_start(&mut self, test: &Test) {
+    pub(super) fn count_start(&mut self, test: &RunSpec) {
         self.trials += 1;
         self.deterministic_trials += u64::from(test.deterministic);
     }

@@ -10,7 +10,7 @@ use crate::{
     exit::{Exit, Failure},
     search::{Accepted, Search, Tally, budget::TRIAGE_SHARE, cost::Cost, task::Task},
     series::{Outcome, Proposal, Strategy},
-    test::{KeepData, Test},
+    test::{KeepData, RunSpec, Test},
 };
 use std::time::{Duration, Instant};
 
@@ -24,9 +24,9 @@ struct Scene {
     chosen: &'static [&'static str],
     /// The only source of trials.
     source: Option<&'static str>,
-    system: fn(&Test) -> Made,
+    system: fn(&RunSpec) -> Made,
     /// The CPU seconds for a second of a trial.
-    cost: fn(&Test) -> f64,
+    cost: fn(&RunSpec) -> f64,
     /// The wall time for a second of CPU time.
     crowding: u32,
 }
@@ -45,7 +45,7 @@ const CHEAP: Scene = Scene {
 const COSTLY: Scene = Scene { cost: |test| 0.4 + 0.02 * test.rate.unwrap(), ..CHEAP };
 
 struct Trial {
-    test: Test,
+    test: RunSpec,
     is_for_finding: bool,
     took: Duration,
 }
@@ -82,8 +82,10 @@ impl Scene {
     fn search(&self) -> (Stored, Vec<Trial>) {
         let stored = Stored::of("", &[]);
         let nemesis = ["kill", "partition", "pause", "delay", "loss"].map(String::from).into();
-        let (variants, _) =
-            variants_of(Test { nemesis, deterministic: self.is_simulated, ..Test::example() }, self.chosen);
+        let (variants, _) = variants_of(
+            RunSpec::new(Test { nemesis, deterministic: self.is_simulated, ..Test::example() }),
+            self.chosen,
+        );
         let state = (stored.state(), stored.path().to_owned());
         let user = User(|| false);
         let mut search =
@@ -99,13 +101,13 @@ impl Scene {
     /// Returns the mean rate and the mean length in seconds of the trials, without the first five.
     fn means(&self) -> (f64, f64) {
         let trials = &self.search().1[5..];
-        let mean = |of: fn(&Test) -> f64| trials.iter().map(|it| of(&it.test)).sum::<f64>() / trials.len() as f64;
+        let mean = |of: fn(&RunSpec) -> f64| trials.iter().map(|it| of(&it.test)).sum::<f64>() / trials.len() as f64;
         (mean(|test| test.rate.unwrap()), mean(|test| test.time_limit_ms as f64 / 1000.0))
     }
 }
 
 /// Shrinking this finding takes many trials, because few parts of the faults show it.
-fn fails_under_three_nemeses(test: &Test) -> Made {
+fn fails_under_three_nemeses(test: &RunSpec) -> Made {
     if test.nemesis.len() > 2 { with(&[LOST]) } else { Made::default() }
 }
 
@@ -145,7 +147,7 @@ fn an_interrupted_trial_does_not_count_as_shrinking() {
 
 #[test]
 fn shrinking_begins_without_the_faults_that_never_began() {
-    let system = |test: &Test| Made {
+    let system = |test: &RunSpec| Made {
         violations: Vec::from_iter(test.nemesis.iter().any(|name| name == "kill").then_some(LOST)),
         never_begun: &["partition", "pause", "delay", "loss"],
         ..Made::default()
@@ -180,7 +182,7 @@ fn cheap_trials_keep_their_effort_also_on_a_busy_machine() {
 fn a_rate_and_a_length_that_the_user_has_chosen_hold_whatever_they_cost() {
     let (_, trials) =
         Scene { chosen: &["rate", "time_limit", "keep_data"], cost: |_| 10.0, source: None, ..CHEAP }.search();
-    let usual = Test::example();
+    let usual = RunSpec::example();
     assert!(trials.len() > 5);
     for Trial { test, .. } in trials {
         assert_eq!(
@@ -193,8 +195,10 @@ fn a_rate_and_a_length_that_the_user_has_chosen_hold_whatever_they_cost() {
 #[test]
 fn a_trial_that_costs_far_more_than_expected_is_cut_short() {
     let stored = Stored::of("", &[]);
-    let (variants, _) =
-        variants_of(Test { deterministic: true, nemesis: vec!["kill".to_owned()], ..Test::example() }, &[]);
+    let (variants, _) = variants_of(
+        RunSpec::new(Test { deterministic: true, nemesis: vec!["kill".to_owned()], ..Test::example() }),
+        &[],
+    );
     let user = User(|| false);
     let state = (stored.state(), stored.path().to_owned());
     let mut search = Search::with_limits(&variants, Accepted::default(), state, one_job(8 * MINUTE), &user).unwrap();

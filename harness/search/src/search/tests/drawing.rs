@@ -11,7 +11,7 @@ use crate::{
             patterns::{PROMOTION, SCENARIOS},
         },
     },
-    test::Test,
+    test::{RunSpec, Test},
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -19,7 +19,7 @@ use std::{
 };
 
 /// Returns a trial for each of so many seeds. It may have all usual kinds of faults.
-fn trials(usual: Test, seeds: u64, trial: impl Fn(&mut Draw<'_>) -> Trial) -> Vec<Trial> {
+fn trials(usual: RunSpec, seeds: u64, trial: impl Fn(&mut Draw<'_>) -> Trial) -> Vec<Trial> {
     let (variants, _) = variants_of(usual, &[]);
     let (state, profile) = (State::default(), measurements());
     let kinds = Vec::from_iter(usual_families().flat_map(|family| family.kinds).copied());
@@ -27,8 +27,8 @@ fn trials(usual: Test, seeds: u64, trial: impl Fn(&mut Draw<'_>) -> Trial) -> Ve
     (0..seeds).map(|seed| trial(&mut draw(seed))).collect()
 }
 
-fn of_nodes(nodes: usize) -> Test {
-    Test { nodes, ..Test::example() }
+fn of_nodes(nodes: usize) -> RunSpec {
+    RunSpec::new(Test { nodes, ..Test::example() })
 }
 
 fn assert_valid(Trial { test, faults, .. }: &Trial) {
@@ -48,7 +48,7 @@ fn every_kind_comes_up_in_a_schedule_that_keeps_the_contract() {
 
 fn of_scenario(name: &str) -> Vec<Trial> {
     let steps = SCENARIOS.iter().find(|scenario| scenario.name == name).unwrap().steps;
-    trials(Test { deterministic: true, ..of_nodes(4) }, 30, |draw| {
+    trials(of_nodes(4).with(|base| Test { deterministic: true, ..base }), 30, |draw| {
         draw.kinds = FAMILIES.iter().flat_map(|family| family.kinds).copied().collect();
         assert!(is_possible(steps, &draw.kinds) && !is_possible(steps, &[]), "{name}");
         let mut timeline = draw.timeline(Trial::new(draw.space.usual.clone(), Vec::new()));
@@ -97,7 +97,7 @@ fn each_node_leads_a_smallest_majority_in_its_turn() {
 #[test]
 fn a_limit_on_elections_spares_the_leader_and_its_majority() {
     for Trial { faults, .. } in
-        trials(Test { elections_max: Some(3), ..of_nodes(3) }, 50, |it| it.episodes(None).unwrap())
+        trials(of_nodes(3).with(|base| Test { elections_max: Some(3), ..base }), 50, |it| it.episodes(None).unwrap())
     {
         let is_of_last = |fault: &PlannedFault| {
             fault.nodes.iter().all(|node| node == "n3") && fault.links.iter().all(|it| it.from == "n3" || it.to == "n3")

@@ -15,7 +15,7 @@ use crate::{
         task::Task,
     },
     series::Proposal,
-    test::Test,
+    test::{RunSpec, Test},
     verdict::Evidence,
 };
 use std::time::Duration;
@@ -34,7 +34,7 @@ struct Given {
 
 impl Given {
     fn judge<'a>(&self, task: &'a Task, made: &Made) -> Decisions<'a> {
-        let proposal = &Proposal::new("", (Test { recovery_ms: 0, ..Test::example() }, Vec::new()));
+        let proposal = &Proposal::new("", (RunSpec::new(Test { recovery_ms: 0, ..Test::example() }), Vec::new()));
         let mut results = made.results(&proposal.test, &[]);
         let evidence = &Evidence::of_earlier(&results);
         let availability = results.checkers.entry(OUTAGE.0.to_owned()).or_default();

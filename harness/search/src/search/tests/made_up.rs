@@ -13,13 +13,13 @@ use crate::{
     series::{Outcome, Proposal},
     span::Span,
     store::{RunDir, read_json, replace_json},
-    test::Test,
+    test::{RunSpec, Test},
 };
 use std::{cell::Cell, collections::BTreeMap, fs, path::Path, rc::Rc, sync::Arc, time::Duration};
 use whitewater_systems::raft::RaftSystem;
 
 struct Plain {
-    usual: Test,
+    usual: RunSpec,
     /// The settings that the user has chosen, besides the nemeses.
     chosen: &'static [&'static str],
     /// The number of its tests so far.
@@ -31,22 +31,28 @@ impl Planner for Plain {
         setting != "nemesis" && !self.chosen.contains(&setting)
     }
 
-    fn plan(&self, settings: Settings) -> Result<(Test, Vec<PlannedFault>), String> {
+    fn plan(&self, settings: Settings) -> Result<(RunSpec, Vec<PlannedFault>), String> {
         self.planned.set(self.planned.get() + 1);
         let time_limit_ms = settings.time_limit.map_or(self.usual.time_limit_ms, |time| time.as_millis() as u64);
         let rate = settings.rate.filter(|rate| *rate > 0.0 && self.is_free("rate")).or(self.usual.rate);
-        let test = Test { seed: settings.seed, nemesis: settings.nemeses, time_limit_ms, rate, ..self.usual.clone() };
+        let test = self.usual.with(|base| Test {
+            seed: settings.seed,
+            nemesis: settings.nemeses,
+            time_limit_ms,
+            rate,
+            ..base
+        });
         Ok((test.clone(), nemesis::plan(&test)))
     }
 
-    fn recorded(&self, run: &Path) -> Result<(Test, Round), String> {
-        let test: Test = read_json(&RunDir::new(run).test())?;
+    fn recorded(&self, run: &Path) -> Result<(RunSpec, Round), String> {
+        let test: RunSpec = read_json(&RunDir::new(run).test())?;
         let faults = read_json::<Schedule>(&RunDir::new(run).schedule())?.plan(&test, Targets::Anew)?;
         let length = Duration::from_millis(test.time_limit_ms);
         Ok((test, Round { faults, length }))
     }
 
-    fn test_file(&self, comment: &str, test: &Test, _rounds: (&Round, u32)) -> Result<String, String> {
+    fn test_file(&self, comment: &str, test: &RunSpec, _rounds: (&Round, u32)) -> Result<String, String> {
         Ok(format!("{comment}\nnemeses: {}", test.nemesis.join(" ")))
     }
 
@@ -57,11 +63,14 @@ impl Planner for Plain {
 
 /// Returns one variant with these nemeses, and the number of tests that were planned for it.
 pub fn variants(nemeses: &[&str]) -> (Variants, Rc<Cell<u64>>) {
-    variants_of(Test { nemesis: nemeses.iter().map(ToString::to_string).collect(), ..Test::example() }, &[])
+    variants_of(
+        RunSpec::new(Test { nemesis: nemeses.iter().map(ToString::to_string).collect(), ..Test::example() }),
+        &[],
+    )
 }
 
 /// The same for any test, of which the user has also chosen these settings.
-pub fn variants_of(usual: Test, chosen: &'static [&'static str]) -> (Variants, Rc<Cell<u64>>) {
+pub fn variants_of(usual: RunSpec, chosen: &'static [&'static str]) -> (Variants, Rc<Cell<u64>>) {
     let planned = Rc::default();
     let planner = Plain { usual: usual.clone(), chosen, planned: Rc::clone(&planned) };
     let workloads = vec![usual.workload.clone()];
@@ -111,7 +120,7 @@ pub fn with(violations: &[Said]) -> Made {
 
 impl Made {
     /// Returns the results of a run with these faults. Without any, it has one for each nemesis of the test.
-    pub fn results(&self, test: &Test, faults: &[PlannedFault]) -> Results {
+    pub fn results(&self, test: &RunSpec, faults: &[PlannedFault]) -> Results {
         let (obstacles, aftermath) = (self.obstacles.clone(), Some(Aftermath::default()));
         let mut results = Results { obstacles, aftermath, warnings: self.warnings.clone(), ..Results::default() };
         results.stats.operations.entry("write".into()).or_default().insert("ok".into(), 9);
@@ -136,7 +145,7 @@ impl Made {
     }
 
     /// Writes the files of that run.
-    pub fn run(&self, test: &Test, faults: &[PlannedFault]) -> (Results, RunDir) {
+    pub fn run(&self, test: &RunSpec, faults: &[PlannedFault]) -> (Results, RunDir) {
         let results = self.results(test, faults);
         let run = RunDir::new(test.out.join("run"));
         fs::create_dir_all(run.path()).unwrap();
@@ -146,7 +155,7 @@ impl Made {
         (results, run)
     }
 
-    pub fn outcome(&self, test: &Test, results: Results) -> Outcome {
+    pub fn outcome(&self, test: &RunSpec, results: Results) -> Outcome {
         Outcome {
             workload: test.workload.clone(),
             nemesis: "kill".to_owned(),
@@ -168,7 +177,7 @@ impl Made {
     pub fn end(&self, search: &mut Search<'_>, task: Task) {
         search.state.trials += 1;
         let variant = self.variant.map(str::to_owned);
-        let mut test = Test { out: search.trials_folder(), variant, ..search.variants.first().usual.clone() };
+        let mut test = search.variants.first().usual.with(|base| Test { out: search.trials_folder(), variant, ..base });
         test.nemesis.retain(|_| !matches!(task, Task::Control(_)));
         let (results, _) = self.run(&test, &[]);
         let outcome = self.outcome(&test, results);

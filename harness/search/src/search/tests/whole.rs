@@ -12,7 +12,7 @@ use crate::{
     series::{Ended, Host, Keep, Series, Slice},
     span::Span,
     store::RunDir,
-    test::Test,
+    test::RunSpec,
 };
 use std::{
     fs,
@@ -27,10 +27,10 @@ use tokio::sync::watch;
 const HOUR: Duration = Duration::from_secs(3600);
 
 /// A system whose tests end as this function says. It counts them.
-pub struct Cluster(fn(&Test) -> Made, AtomicU64);
+pub struct Cluster(fn(&RunSpec) -> Made, AtomicU64);
 
 impl Cluster {
-    pub fn new(system: fn(&Test) -> Made) -> Arc<Cluster> {
+    pub fn new(system: fn(&RunSpec) -> Made) -> Arc<Cluster> {
         Arc::new(Cluster(system, AtomicU64::new(0)))
     }
 
@@ -40,7 +40,7 @@ impl Cluster {
 }
 
 impl Host for Cluster {
-    fn run(&self, test: Test, faults: Vec<PlannedFault>, _: watch::Receiver<bool>) -> BoxFuture<'static, Ended> {
+    fn run(&self, test: RunSpec, faults: Vec<PlannedFault>, _: watch::Receiver<bool>) -> BoxFuture<'static, Ended> {
         self.1.fetch_add(1, Relaxed);
         let made = self.0(&test);
         let ended =
@@ -54,7 +54,7 @@ impl Host for Cluster {
 }
 
 /// Runs a search that is interrupted after so many trials. Also returns the number of tests that were planned.
-fn search(budget: Duration, trials: u64, system: fn(&Test) -> Made) -> Result<(Stored, u64), Failure> {
+fn search(budget: Duration, trials: u64, system: fn(&RunSpec) -> Made) -> Result<(Stored, u64), Failure> {
     let stored = Stored(tempfile::tempdir().unwrap());
     let (variants, planned) = variants(&["kill", "partition", "pause"]);
     let cluster = Cluster::new(system);
@@ -75,7 +75,7 @@ fn each_trial_is_planned_once_and_an_interrupted_search_is_not_valid() {
 
 #[test]
 fn a_finding_is_reduced_to_the_nemeses_that_it_needs() {
-    let system = |test: &Test| {
+    let system = |test: &RunSpec| {
         let has = |name: &str| test.nemesis.iter().any(|it| it == name);
         if has("partition") && has("pause") { with(&[LOST]) } else { Made::default() }
     };

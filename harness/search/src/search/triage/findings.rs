@@ -1,19 +1,19 @@
 //! How a violation becomes a finding: it is compared with the known ones, saved, shrunk and replayed.
 
-use crate::search::{
-    Accepted, Attempt, Case, Observed, Reduction, Search,
-    triage::{
-        limits::LONG_FAIL_OVERS,
-        saved::{self, trial},
-    },
-};
 use crate::{
     checker::{AvailabilityRule, Checker, Results},
     exit::Failure,
     nemesis::{PlannedFault, Round},
+    search::{
+        Accepted, Attempt, Case, Observed, Reduction, Search,
+        triage::{
+            limits::LONG_FAIL_OVERS,
+            saved::{self, trial},
+        },
+    },
     series::Proposal,
     store::{RunDir, Subject, read_json},
-    test::Test,
+    test::{RunSpec, Test},
     verdict::save_subject,
 };
 use std::{
@@ -40,7 +40,7 @@ pub(in crate::search) struct SourcedRun<'a> {
 
 /// A finding while it is shrunk and replayed.
 pub(in crate::search) struct Shrinking {
-    test: Test,
+    test: RunSpec,
     reduction: Reduction,
 }
 
@@ -129,11 +129,11 @@ impl Search<'_> {
     fn save_test(
         &mut self,
         (number, position): (u32, usize),
-        test: &Test,
+        test: &RunSpec,
         (round, mut rounds): (&Round, u32),
     ) -> Result<(), Failure> {
         // The replays of a missed limit had more time to recover.
-        let test = &Test { recovery_ms: self.usual_recovery_ms(test), ..test.clone() };
+        let test = &test.with(|base| Test { recovery_ms: self.usual_recovery_ms(test), ..base });
         let (folder, finding) = (self.folder_of(number, position), self.state.finding(number));
         let round = &mut round.clone();
         // After a repair, the next round could begin too soon for the test to judge availability.

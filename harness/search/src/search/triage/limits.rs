@@ -1,26 +1,26 @@
 //! How a missed limit becomes a finding. A busy machine can cause one, so it has to come back: once beside other trials,
 //! and then alone. Until then it is a doubt, and its run is kept.
 
-use crate::search::{
-    Observed, Search, Tally,
-    budget::TRIAL_PARTS,
-    episode_at,
-    state::{Doubt, Shown, Undecided},
-    triage::{
-        SourcedRun,
-        saved::{self, trial},
-    },
-};
 use crate::{
     checker::{AvailabilityRule, Checker, Results},
     exit::Failure,
     nemesis::Round,
+    search::{
+        Observed, Search, Tally,
+        budget::TRIAL_PARTS,
+        episode_at,
+        state::{Doubt, Shown, Undecided},
+        triage::{
+            SourcedRun,
+            saved::{self, trial},
+        },
+    },
     series::Proposal,
     shrink::RECOVERY,
     span::TIME_LIMIT_MAX,
     statistics::Rate,
     store::{RunDir, read_json},
-    test::Test,
+    test::RunSpec,
 };
 use std::{fs, time::Duration};
 
@@ -39,7 +39,7 @@ const OFTEN_PARTS: u64 = 10;
 
 /// The replays of a doubt.
 pub(in crate::search) struct Replays {
-    test: Test,
+    test: RunSpec,
     /// The faults to try, the next ones last: those of the whole trial, those around the outage, and none.
     rounds: Vec<Round>,
     /// How often the last of them has missed the limit.
@@ -126,7 +126,7 @@ impl Search<'_> {
     }
 
     /// Returns whether a correct system could miss a limit in this way with one unlucky seed.
-    fn may_be_chance(&self, doubt: &Doubt, test: &Test) -> bool {
+    fn may_be_chance(&self, doubt: &Doubt, test: &RunSpec) -> bool {
         let run = RunDir::new(doubt.folder(&self.folder).join(saved::RUN));
         let longest = read_json::<Results>(&run.results()).ok().and_then(|results| longest_outage(&results));
         let is_long = doubt.limits.iter().any(|limit| limit.symptom.checker == AvailabilityRule.name())
@@ -137,7 +137,7 @@ impl Search<'_> {
         !(doubt.is_after_load || is_long || is_frequent)
     }
 
-    pub(in crate::search) fn usual_recovery_ms(&self, test: &Test) -> u64 {
+    pub(in crate::search) fn usual_recovery_ms(&self, test: &RunSpec) -> u64 {
         let usual = self.variants.spaces.iter().find(|space| space.usual.variant == test.variant);
         usual.map_or(test.recovery_ms, |space| space.usual.recovery_ms)
     }
@@ -149,7 +149,7 @@ impl Search<'_> {
     }
 
     /// Returns the time that a trial may wait in vain for its cluster to recover, by the doubts so far.
-    pub(in crate::search) fn vain_recovery(&self, test: &Test) -> Duration {
+    pub(in crate::search) fn vain_recovery(&self, test: &RunSpec) -> Duration {
         let is_likely = self.state.doubts.iter().any(|doubt| doubt.is_after_load);
         Duration::from_millis(if is_likely { test.recovery_ms } else { 0 })
     }

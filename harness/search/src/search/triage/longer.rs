@@ -1,17 +1,17 @@
 //! Trials that end during an outage. Only the time under load counts as an outage, so such a trial runs again with a longer
 //! load. Until that has settled the matter, the verdict line names it.
 
-use crate::search::{
-    Search,
-    state::Gap,
-    task::Task,
-    triage::{limits::LONG_FAIL_OVERS, saved},
-};
 use crate::{
     checker::{AvailabilityRule, CheckResult, Checker, Verdict, judge::is_judged},
     nemesis::Round,
+    search::{
+        Search,
+        state::Gap,
+        task::Task,
+        triage::{limits::LONG_FAIL_OVERS, saved},
+    },
     series::{Outcome, Proposal},
-    test::Test,
+    test::RunSpec,
 };
 use std::time::Duration;
 
@@ -20,7 +20,7 @@ fn availability(outcome: &Outcome) -> Option<&CheckResult> {
 }
 
 /// Returns the length of the last outage, if only its time after the load makes it longer than a fail-over may take.
-pub(in crate::search) fn late_service(test: &Test, outcome: &Outcome) -> Option<Duration> {
+pub(in crate::search) fn late_service(test: &RunSpec, outcome: &Outcome) -> Option<Duration> {
     let after_load = outcome.results.as_ref()?.aftermath.as_ref()?.served_after_ms.unwrap_or(test.recovery_ms);
     AvailabilityRule::last_outage(availability(outcome)?, after_load).filter(|outage| *outage > test.fail_over())
 }
@@ -48,7 +48,7 @@ impl Search<'_> {
         (self.cost(&trial) <= self.budget.left()).then_some((trial, Task::Longer(source)))
     }
 
-    pub(in crate::search) fn end_longer(&mut self, test: &Test, outcome: &Outcome) {
+    pub(in crate::search) fn end_longer(&mut self, test: &RunSpec, outcome: &Outcome) {
         let judged = availability(outcome).filter(|result| result.verdict != Verdict::Unknown && is_judged(result));
         let Some(result) = judged.filter(|_| late_service(test, outcome).is_none()) else { return };
         self.state.gaps.close(Gap::LateOutage);

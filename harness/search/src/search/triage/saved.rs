@@ -1,15 +1,15 @@
 //! The trials that a search keeps. Each is a folder with a run, and with a test that repeats it.
 
-use crate::search::{Search, State};
 use crate::{
     copy::{copy_file, copy_folder},
     exit::Failure,
     nemesis::{PlannedFault, Round, for_schedule},
+    search::{Search, State},
     series::Proposal,
     shell::{from_here, quote},
     simulation::pack::Manifest,
     store::{RunDir, read_json, replace_json},
-    test::Test,
+    test::{RunSpec, Test},
 };
 use serde_json::Value;
 use std::{
@@ -94,14 +94,14 @@ pub fn join(state: &mut State, search: &Path, number: u32) -> Result<Vec<(u32, u
 }
 
 /// Returns the trial that has so many rounds, with the settings of this test.
-pub fn trial(test: &Test, round: &Round, rounds: u32) -> Proposal {
+pub fn trial(test: &RunSpec, round: &Round, rounds: u32) -> Proposal {
     let nemesis = PlannedFault::families(&round.faults);
     let time_limit_ms = (round.length * rounds).as_millis() as u64;
     // A simulation would not begin as before with other checks.
     let fail_fast = test.fail_fast || !test.deterministic;
     // A correct system may have its elections in each round.
     let elections_max = test.elections_max.map(|most| most.saturating_mul(rounds.into()));
-    let test = Test { nemesis, time_limit_ms, fail_fast, elections_max, walk: None, ..test.clone() };
+    let test = test.with(|base| Test { nemesis, time_limit_ms, fail_fast, elections_max, walk: None, ..base });
     Proposal::new("trial", (test, round.repeated(rounds)))
 }
 
@@ -126,18 +126,22 @@ impl Search<'_> {
         &self,
         folder: &Path,
         head: &str,
-        test: &Test,
+        test: &RunSpec,
         rounds: (&Round, u32),
     ) -> Result<(), Failure> {
         let space = self.variants.first();
-        let test = Test { fail_fast: true, keep_data: space.usual.keep_data, ..trial(test, rounds.0, rounds.1).test };
+        let test = trial(test, rounds.0, rounds.1).test.with(|base| Test {
+            fail_fast: true,
+            keep_data: space.usual.keep_data,
+            ..base
+        });
         let round = Round { faults: for_schedule(&rounds.0.faults, &*space.system), length: rounds.0.length };
         let text = space.planner.test_file(head, &test, (&round, rounds.1)).map_err(Failure::trouble)?;
         fs::create_dir_all(folder).and_then(|()| fs::write(folder.join(TEST), text)).map_err(trouble(folder))
     }
 
     /// Returns the test of the run in this folder, and its faults.
-    pub(in crate::search) fn recorded(&self, folder: &Path) -> Result<(Test, Round), Failure> {
+    pub(in crate::search) fn recorded(&self, folder: &Path) -> Result<(RunSpec, Round), Failure> {
         self.variants.first().planner.recorded(&folder.join(RUN)).map_err(Failure::trouble)
     }
 }

@@ -18,6 +18,6 @@ pub use log::ClientLog;
 pub(crate) use message::{ErrorReply, KEY_DOES_NOT_EXIST, PRECONDITION_FAILED, Reply};
 #[doc(hidden)]
 pub use operation::all_requests;
-pub(crate) use operation::{EXTRA_REQUESTS, KINDS, completion, element, field_names, fields_with_kind};
+pub(crate) use operation::{KINDS, completion, element, field_names, fields_with_kind};
 pub use operation::{REQUESTS, request_type};
 pub use piped::PipedClient;

@@ -10,7 +10,7 @@ pub use value::{number, word};
 
 use super::{Command, Reply, RespMapping};
 use crate::{
-    client::{DataType, ReadConsistency},
+    client::{DataType, OperationKind, ReadConsistency},
     history::Invocation,
     outcome::Completion,
 };
@@ -24,7 +24,9 @@ pub struct StandardMapping {
 
 impl StandardMapping {
     #[doc(hidden)]
-    pub const EXTRA_FUNCTIONS: [&str; 2] = ["delete", "remove"];
+    pub fn supports(kind: OperationKind) -> bool {
+        kind.is_standard() || matches!(kind, OperationKind::Delete | OperationKind::Remove)
+    }
 }
 
 impl RespMapping for StandardMapping {

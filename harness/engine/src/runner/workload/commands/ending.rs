@@ -235,11 +235,11 @@ impl<'a> Started<'a> {
             Some(Cut::Recovery(_)) => (Manner::Hang, true),
             Some(Cut::Timeout(_)) => (Manner::Hang, !has_timeout(name) && !self.has_to_end()()),
             None => {
-                let rules = runner.cluster.system().log_rules();
+                let rules = &runner.cluster.system().spec().log_rules;
                 let mut lines = lines.to_vec();
                 lines.retain(|line| !has_gone_on || !crash::has_child_with_bad_access(slice::from_ref(line)));
                 let has_bad_access = !has_gone_on && guest::has_bad_access(self.pid());
-                (Manner::of(status, has_bad_access, &lines.join("\n"), &rules), false)
+                (Manner::of(status, has_bad_access, &lines.join("\n"), rules), false)
             }
         };
         let now = runner.node_state(self.place, self.node);

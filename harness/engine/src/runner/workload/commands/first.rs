@@ -28,7 +28,7 @@ impl<'a> CommandRunner<'a> {
     /// Runs it before the workload, if that is its place. Returns why the workload cannot begin, if it cannot.
     pub(super) async fn run_first(&self) -> io::Result<Option<String>> {
         let Some(name) = self.first() else { return Ok(None) };
-        if self.cluster.system().has_faults_in_first() {
+        if self.cluster.system().spec().has_faults_in_first {
             lock(&self.state).is_creating = true;
             self.points.note_creation(true);
             self.cluster.settle_disks();

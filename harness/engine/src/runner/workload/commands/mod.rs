@@ -107,7 +107,7 @@ struct State {
 impl<'a> CommandRunner<'a> {
     fn new(commands: &'a Commands, setting: Setting<'a>) -> io::Result<CommandRunner<'a>> {
         let Setting { cluster, run, interrupt, points, .. } = setting;
-        let rules = cluster.system().command_rules();
+        let rules = cluster.system().spec().command_rules.clone();
         let places = place::places(commands, cluster);
         let (folder, notes) = (run.commands(), run.notes());
         fs::create_dir_all(&notes)?;

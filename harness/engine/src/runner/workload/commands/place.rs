@@ -22,7 +22,7 @@ pub(super) struct Place {
 pub(super) fn places(commands: &Commands, cluster: &Cluster) -> BTreeMap<String, Place> {
     let test = cluster.test();
     let nodes_of = |role: &String| test.nodes_of(role).unwrap_or_else(|| test.node_names());
-    let roles = cluster.system().roles_of_commands();
+    let roles = cluster.system().spec().roles_of_commands.clone();
     let is_on_node = !roles.is_empty();
     let mut nodes: Vec<String> = match is_on_node {
         true => roles.iter().flat_map(nodes_of).collect(),

@@ -98,7 +98,8 @@ impl CommandRunner<'_> {
         let output = self.folder.join(format!("{number}.out"));
         let log_error = Arc::default();
         let log = crate::world::open_output(&output, &log_error)?;
-        let mut command = cluster.system().test_command("/bin/sh", cluster.test(), cluster.spec(node));
+        let mut command =
+            cluster.system().capabilities().user_programs.test_command("/bin/sh", cluster.test(), cluster.spec(node));
         let file = place.folder.join(name);
         let interpreter = words_before_script(&file).unwrap_or_default();
         command.args(["-c", GATE]).arg(&file).arg(&folder).args(&interpreter);

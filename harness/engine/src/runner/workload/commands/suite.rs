@@ -180,7 +180,7 @@ impl Started<'_> {
         let recovery = Duration::from_millis(cluster.test().recovery_ms);
         runs_under_faults(&self.name)
             && cluster.activity.calm_before(self.begun).is_some_and(|calm| calm <= recovery)
-            && cluster.system().expected_errors().iter().any(|pattern| pattern.occurs_in(error))
+            && cluster.system().spec().expected_errors.iter().any(|pattern| pattern.occurs_in(error))
     }
 }
 

@@ -127,7 +127,7 @@ impl Messages {
         self.running.insert(draw.number, tries);
         end += timeline.start + timeline.fail_over;
         // A healthy majority hides the damage of a node. But a restart would repair a worker that is stuck.
-        if !draw.space.system.is_application() && draw.space.allows_episodes() && draw.rng.half() {
+        if !draw.space.system.spec().is_application() && draw.space.allows_episodes() && draw.rng.half() {
             end = timeline.last_faults(Duration::from_millis(end.as_millis() as u64));
         }
         Some(timeline.finish(end))
@@ -155,7 +155,7 @@ fn allows(space: &Space, MessageKind { from, to, .. }: &MessageKind, way: Way) -
     let usual = &space.usual;
     let is_tested = |end: &String| match end.as_str() {
         Link::CLIENTS => usual.role.is_none() && space.profile.conventions.has_client_programs,
-        role => usual.aims_at(Some(role)) && !space.system.is_dependency(Some(role)),
+        role => usual.aims_at(Some(role)) && !space.system.spec().role(Some(role)).is_dependency,
     };
     space.can_aim_at_roles()
         && match way {

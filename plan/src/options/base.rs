@@ -1,12 +1,12 @@
-//! The settings of a test, as options of a command and as entries of a file.
+//! The released options. Other programs may name them all, so a new one is a field of [`Options`](super::Options).
 
-use clap::{Args, FromArgMatches};
+use super::{for_all_settings, is_set, parse};
+use clap::Args;
 use node::server::ByteSize;
 use serde::{Deserialize, Serialize};
 use std::{fmt, ops::Not, path::PathBuf, time::Duration};
 use whitewater_model::{
     disk::FileSystem,
-    shell,
     span::Span,
     test::{KeepData, NetworkKind, StartTime, User},
 };
@@ -178,44 +178,17 @@ pub struct TestOptions {
 impl TestOptions {
     /// Parses options as they are written on the command line.
     pub fn parse(options: &str) -> Result<TestOptions, String> {
-        let command = TestOptions::augment_args(clap::Command::new("whitewater test").no_binary_name(true));
-        let matches = command.try_get_matches_from(shell::split(options));
-        matches.and_then(|matches| TestOptions::from_arg_matches(&matches)).map_err(|error| error.to_string())
+        parse(options)
     }
 }
 
-/// Defines the methods that treat all settings alike. The compiler refuses a list that lacks a field.
-macro_rules! for_all_settings {
-    ($($name:ident)*) => {
-        impl TestOptions {
-            /// Returns these settings, and those of `below` where these have none.
-            pub fn or(self, below: &TestOptions) -> TestOptions {
-                TestOptions { $($name: if is_set(&self.$name) { self.$name } else { below.$name.clone() }),* }
-            }
-
-            /// Returns the settings whose names pass a test.
-            pub fn only(self, is_kept: impl Fn(&str) -> bool) -> TestOptions {
-                TestOptions { $($name: if is_kept(stringify!($name)) { self.$name } else { Default::default() }),* }
-            }
-
-            /// Returns the names of the settings that have a value.
-            pub fn names(&self) -> impl Iterator<Item = &'static str> + use<> {
-                [$(is_set(&self.$name).then_some(stringify!($name))),*].into_iter().flatten()
-            }
-        }
-    };
-}
-
 for_all_settings! {
+    TestOptions:
     system binary upgrade_to workload commands require_assertions consistency may_lose_commits nemesis skip_faults role process schedule variant
     network deterministic start_time user file_system nodes concurrency rate time_limit operation_timeout
     nemesis_interval nemesis_duration
     end_after_faults nemesis_intensity beyond_contract leave_broken faults_at_start fail_fast recovery
     election_timeout heartbeat value_bytes snapshot_bytes reads max_elections seed bug config out keep_data
-}
-
-fn is_set<T: Default + PartialEq>(value: &T) -> bool {
-    *value != T::default()
 }
 
 /// Deserializes a list of names, or a string with names separated by commas, as on the command line.

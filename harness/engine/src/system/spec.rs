@@ -1,0 +1,71 @@
+//! The facts about a system that are the same in every test.
+
+use super::{Action, CommandRules, LogRules, Pattern, Program};
+use crate::test::{Maelstrom, Role};
+use nix::sys::signal::Signal;
+use std::collections::{BTreeMap, BTreeSet};
+
+#[derive(Clone, Default)]
+pub struct SystemSpec {
+    /// The name on the command line.
+    pub name: String,
+    pub summary: &'static str,
+    /// The installed programs that the nodes run.
+    pub programs: &'static [Program],
+    /// The names of the programs for which a test may name other files.
+    pub program_names: BTreeSet<String>,
+    /// Empty if all nodes are alike, and a majority of them serves.
+    pub roles: Vec<Role>,
+    pub first_role: RoleSpec,
+    /// By name. A role without an entry is like the first one.
+    pub other_roles: BTreeMap<String, RoleSpec>,
+    /// The actions that the [`Operator`](super::Operator) may take at any time.
+    pub actions: Vec<Action>,
+    /// The actions that take as much work as a whole trial, so that a search cannot repeat them all the time.
+    pub costly_actions: &'static [&'static str],
+    pub log_rules: LogRules,
+    /// Whether each simulation may send all values as numbers of ten digits, which `explain` can follow.
+    pub takes_long_numbers: bool,
+    /// Whether the nodes form a cluster without any other step, and have the same command at each start. Only then
+    /// can faults hit their first start.
+    pub starts_unaided: bool,
+    /// The settings of nodes that speak Maelstrom's protocol.
+    pub maelstrom: Option<Maelstrom>,
+
+    pub command_rules: CommandRules,
+    /// All roles on whose nodes the files of `--commands` run. [`CommandRules::on`] is the first of them.
+    pub roles_of_commands: Vec<String>,
+    /// The errors with which these files may fail under faults.
+    pub expected_errors: Vec<Pattern>,
+    /// Whether the command `first_` runs under faults.
+    pub has_faults_in_first: bool,
+}
+
+#[derive(Clone, Default)]
+pub struct RoleSpec {
+    /// The names that [`Startup::other_commands`](super::Startup::other_commands) gives.
+    pub process_names: Vec<String>,
+    /// Whether the role is a program that the system only uses.
+    pub is_dependency: bool,
+    /// Whether a supervisor starts a node again after each exit.
+    pub is_supervised: bool,
+    /// The signal that asks a node to shut down; `None` for SIGTERM.
+    pub stop_signal: Option<Signal>,
+}
+
+impl SystemSpec {
+    pub fn new(name: impl Into<String>, summary: &'static str, programs: &'static [Program]) -> SystemSpec {
+        let program_names = programs.iter().map(|program| program.name.to_owned()).collect();
+        SystemSpec { name: name.into(), summary, programs, program_names, ..SystemSpec::default() }
+    }
+
+    /// Returns the role with this name, or the first one.
+    pub fn role(&self, name: Option<&str>) -> &RoleSpec {
+        name.and_then(|name| self.other_roles.get(name)).unwrap_or(&self.first_role)
+    }
+
+    /// Returns whether any role is a dependency.
+    pub fn is_application(&self) -> bool {
+        self.first_role.is_dependency || self.other_roles.values().any(|role| role.is_dependency)
+    }
+}

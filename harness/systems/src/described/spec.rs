@@ -1,0 +1,59 @@
+//! The facts that follow from a description.
+
+use super::description::{Description, NodeDescription};
+use crate::{
+    span::Span,
+    system::{Action, CommandRules, RoleSpec, SystemSpec},
+};
+use std::collections::BTreeSet;
+
+pub(super) fn of(name: String, description: &Description) -> SystemSpec {
+    let Description { node, roles, commands, .. } = description;
+    let are_nodes_alike = roles.is_empty() && node.role.is_none() && node.needs.is_none();
+    let roles_of_commands = description.roles_of_commands();
+    let actions = description.actions.iter();
+    SystemSpec {
+        program_names: program_names(description),
+        roles: if are_nodes_alike { Vec::new() } else { description.all_roles() },
+        first_role: role(node),
+        other_roles: roles.iter().map(|(name, node)| (name.clone(), role(node))).collect(),
+        actions: actions
+            .map(|(name, it)| Action { name: name.clone(), target: it.target, role: it.role.clone() })
+            .collect(),
+        log_rules: description.logs.clone(),
+        takes_long_numbers: description.cluster.long_numbers,
+        starts_unaided: starts_unaided(description),
+        command_rules: CommandRules {
+            on: roles_of_commands.first().cloned(),
+            timeout: commands.timeout.map_or(CommandRules::default().timeout, |Span(time)| time),
+            endings: commands.endings,
+        },
+        roles_of_commands,
+        expected_errors: commands.expected.clone(),
+        has_faults_in_first: commands.faults_in_first,
+        ..SystemSpec::new(name, "a system that its user has described", &[])
+    }
+}
+
+fn role(node: &NodeDescription) -> RoleSpec {
+    RoleSpec {
+        process_names: node.processes.keys().cloned().collect(),
+        is_dependency: node.dependency,
+        is_supervised: node.supervised,
+        stop_signal: node.stop_signal,
+    }
+}
+
+fn program_names(description: &Description) -> BTreeSet<String> {
+    let commands = description.nodes().flat_map(|(_, node)| node.commands());
+    let of_node = commands.filter(|(keys, _)| !["ready", "leader", "digest"].contains(&keys[0]));
+    of_node.flat_map(|(_, command)| command.files()).map(str::to_owned).collect()
+}
+
+fn starts_unaided(description: &Description) -> bool {
+    let Description { cluster, has_server, .. } = description;
+    let is_plain =
+        |(_, node): (_, &NodeDescription)| node.setup.is_none() && node.first_command.is_none() && !node.dependency;
+    let has_setup = cluster.setup.is_some() || cluster.setup_complete == Some(true);
+    *has_server && !has_setup && description.nodes().all(is_plain)
+}
