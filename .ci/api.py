@@ -5,7 +5,7 @@ does. It also compares no types, and follows no re-export into another crate.
 
 This comparison does not see behaviour, the values of constants, the rules of macros, Cargo's features, the versions
 of dependencies, or whether a returned future or a type with its own `#[doc(hidden)]` is `Send`. It refuses each change
-of a signature, even one that only makes it more general, and a blanket implementation in place of that for a type.
+of a signature, even one that only makes it more general.
 """
 
 import argparse

@@ -12,7 +12,7 @@ from typing import Any
 from api_listing import Promise
 
 # These crates promise only what another crate exports from them.
-INNER_CRATE = re.compile(r"harness/[^/]+/src/lib\.rs")
+INNER_CRATE = re.compile(r"(harness|plan)/[^/]+/src/lib\.rs")
 # Programs for a stable Rust cannot name these.
 UNSTABLE_TRAITS = {"Freeze", "StructuralPartialEq", "TrivialClone", "UnsafeUnpin"}
 AUTO_TRAITS = ["RefUnwindSafe", "Send", "Sync", "Unpin", "UnwindSafe"]
@@ -104,9 +104,21 @@ class Workspace:
         self.names = {export.item: export.path for export in reversed(self.exports)}
 
         self.impls: dict[Item, list[Item]] = defaultdict(list)
+        # Each `impl<T: Bound> Trait`, by its bound.
+        self.blanket_impls: dict[Item, list[Item]] = defaultdict(list)
         for item in items:
             if item.kind == "impl" and (named := self.named_by(item)):
                 self.impls[named[0]].append(item)
+                if named[0].kind == "trait" and item.inner["trait"] and (bound := self.only_bound(item)):
+                    self.blanket_impls[bound].append(item)
+
+    def only_bound(self, impl: Item) -> Item | None:
+        match impl.inner["generics"]:
+            case {"params": [{"kind": {"type": {"bounds": bounds}}}], "where_predicates": []}:
+                required = [bound for bound in bounds if bound.get("trait_bound", {}).get("modifier") != "maybe"]
+                if len(required) == 1 and "trait_bound" in required[0]:
+                    return self.find(impl.crate, required[0]["trait_bound"]["trait"]["id"])
+        return None
 
     def find(self, crate: Crate, key: int) -> Item | None:
         """Returns the item with this id, unless it belongs to a dependency."""
@@ -345,6 +357,9 @@ class Lines:
                 yield "impl" + syntax.generic(item, f" {trait} for Self{target}" if target else f" {trait}")
         for impl in self.workspace.impls.get(item, []):
             yield from self.of_impl(impl)
+            if impl.inner["trait"]:
+                yield from self.of_blanket_impls(impl)
+                yield from self.of_deref(impl)
 
     def of_members(self, members: list[Item], prefix: str = " ") -> Iterator[str]:
         for member in members:
@@ -389,6 +404,33 @@ class Lines:
             head = f" {trait}" if target == "Self" else f" {trait} for {target}"
             line = f"impl{syntax.generic(impl, head)}{enclosed(' { ', types, ' }')}"
             yield "impl Deserialize" if line == "impl<'de> Deserialize<'de>" else line
+
+    def of_blanket_impls(self, impl: Item) -> Iterator[str]:
+        """From `impl A for X` and `impl<T: A> B for T` follows `impl B for X`. The same holds for `Arc<T>`."""
+        bound = self.workspace.find(impl.crate, impl.inner["trait"]["id"])
+        target = Syntax(self.workspace, impl.crate, self.owner).type(impl.inner["for"])
+        if bound is None or bound is self.owner or impl.inner["generics"]["params"]:
+            return
+        for blanket in self.workspace.blanket_impls.get(bound, []):
+            syntax = Syntax(self.workspace, blanket.crate, self.owner)
+            [parameter] = blanket.inner["generics"]["params"]
+            result = re.sub(rf"\b{parameter['name']}\b", target, syntax.type(blanket.inner["for"]))
+            if self.with_hidden or self.workspace.documented.issuperset(self.workspace.named_by(blanket)):
+                yield f"impl {syntax.path(blanket.inner['trait'])}" + ("" if result == "Self" else f" for {result}")
+
+    def of_deref(self, impl: Item) -> Iterator[str]:
+        """A wrapper of an inner crate's struct has its fields, and the methods that take a reference to it."""
+        if impl.crate.places[impl.inner["trait"]["id"]][-1] != "Deref":
+            return
+        [target] = (member.inner["type"] for member in impl.children(impl.inner["items"]) if member.name == "Target")
+        wrapped = self.workspace.find(impl.crate, target["resolved_path"]["id"]) if "resolved_path" in target else None
+        if wrapped is None or wrapped in self.workspace.names:
+            return
+        own = {member.name for other in self.workspace.impls[self.owner] for member in other.children(other.inner["items"])}
+        for line in self.of_item(wrapped, ""):
+            method = re.match(r"(?:async )?fn (\w+)[^(]*\(&(?:mut )?self", line)
+            if line.startswith("field ") or (method and method[1] not in own):
+                yield line
 
 
 def names(items: Iterable[Item]) -> str:

@@ -16,12 +16,20 @@ INNER_CRATE = """
     pub struct Renamed(pub u8);
     pub struct Extended;
     pub struct Reduced;
+    pub trait Bound {}
+    pub struct Wrapped { pub a: u8 }
+    impl Wrapped { pub fn f(&self) {} }
     pub mod m { pub fn f() {} }
     pub mod globs { pub use crate::m::*; }
     pub mod hidden { #[doc(hidden)] pub fn f() {} }
 """
 FUNCTION = "pub fn f() {}"
 STRUCT = "pub struct S { pub a: u8, #[doc(hidden)] pub b: u8, }"
+BLANKET = "pub struct S; pub trait T {} impl<B: inner::Bound> T for B {} impl inner::Bound for S {}"
+WRAPPER = """
+    pub struct S(inner::Wrapped);
+    impl std::ops::Deref for S { type Target = inner::Wrapped; fn deref(&self) -> &inner::Wrapped { &self.0 } }
+"""
 
 # Each case has the old code, a text in it, and the replacement of that text.
 BREAKING = {
@@ -50,6 +58,8 @@ BREAKING = {
     "impl_for_inner_type": ("pub use inner::Reduced; pub trait T {} impl T for Reduced {}", "for Reduced", "for u8"),
     "impl_for_foreign_type": ("pub trait T {} impl T for u8 {}", "u8", "u16"),
     "bound_of_impl": ("pub struct S<T>(T); impl<T> S<T> { pub fn f() {} }", "impl<T>", "impl<T: Send>"),
+    "bound_of_blanket_impl": (BLANKET, "impl inner::Bound for S {}", ""),
+    "shadowed_method": (WRAPPER, "impl", "impl S { pub fn f(self) {} } impl"),
     "receiver": ("pub struct S; impl S { pub fn f(&self) {} }", "&", "&mut "),
     "now_async": (FUNCTION, "fn", "async fn"),
     "closure": ("pub fn f(a: &dyn Fn(u8) -> u8) {}", "-> u8", "-> u16"),
@@ -84,6 +94,8 @@ NEUTRAL = {
         "H",
         "G",
     ),
+    "now_blanket_impl": (BLANKET.replace("impl inner::Bound", "impl T"), "impl T", "impl inner::Bound"),
+    "now_through_deref": (WRAPPER + "impl S { pub fn f(&self) {} }", "pub fn f(&self) {}", ""),
     "parameter_name": ("pub fn f(a: u8) {}", "a:", "b:"),
     "moved": ("pub struct S(pub u8); pub fn f(s: S) {}", "pub struct S(pub u8);", "pub use inner::S;"),
     "renamed": ("pub struct S(pub u8); pub fn f(s: S) {}", "pub struct S(pub u8);", "pub use inner::Renamed as S;"),

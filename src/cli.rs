@@ -2,10 +2,10 @@
 
 use clap::{Args, ValueEnum};
 use node::server::ByteSize;
-use plan::{Options, config::Span};
 use std::{fmt, path::PathBuf, str::FromStr};
 use whitewater_engine::nemesis::Targets;
 use whitewater_model::{checker::Budget, disk::FileSystem, exit::Exit, test::NetworkKind};
+use whitewater_plan::{Options, config::Span};
 use whitewater_search::series::Slice;
 
 /// Options of `test`: those of a test, and those that compare it with an older program.

@@ -7,8 +7,8 @@ pub(crate) use definition::{Cli, Command, command};
 
 use crate::{Failure, commands, exit::Exit};
 use clap::FromArgMatches;
-use plan::config;
 use std::{ffi::OsString, path::Path};
+use whitewater_plan::config;
 
 /// Runs the program with the arguments of this process, and returns its exit code.
 pub fn run() -> u8 {

@@ -59,158 +59,131 @@
 //! A violation is a result, not an error. The run's files are in the folder `runs`, where `whitewater explain` reads them.
 
 mod deprecated;
-
 #[doc(hidden)]
-pub mod assertions {
-    pub use whitewater_engine::assertions::*;
-}
-
-#[doc(hidden)]
-pub mod cause {
-    pub use whitewater_explain::cause::*;
-}
-
-pub mod client {
-    pub use whitewater_engine::client::*;
-    pub use whitewater_systems::protocol::*;
-}
-
-#[doc(hidden)]
-pub mod cluster {
-    pub use crate::deprecated::cluster::*;
-    pub use whitewater_engine::cluster::*;
-}
-
-#[doc(hidden)]
-pub mod control {
-    pub use whitewater_search::control::*;
-}
-
-#[doc(hidden)]
-pub mod doctor {
-    pub use whitewater_systems::doctor::*;
-}
-
-pub mod exit {
-    pub use whitewater_model::exit::*;
-}
-
-pub mod generator {
-    pub use whitewater_model::generator::*;
-}
-
-pub mod nemesis {
-    #[doc(hidden)]
-    pub use crate::deprecated::nemesis::*;
-    pub use crate::released::nemesis::{for_schedule, is_suitable, plan_for, refusal, refusal_of_schedule, suitable};
-    pub use whitewater_engine::nemesis::*;
-}
-
-#[doc(hidden)]
-pub mod net {
-    pub use crate::deprecated::net::*;
-    pub use whitewater_engine::net::*;
-}
-
-pub mod outcome {
-    #[doc(hidden)]
-    pub use crate::deprecated::outcome::*;
-    pub use whitewater_model::outcome::*;
-}
-
-#[doc(hidden)]
-pub mod points {
-    pub use whitewater_engine::points::*;
-}
-
-pub mod runner {
-    pub use crate::released::runner::{Clients, run};
-    pub use whitewater_engine::runner::*;
-}
-
-#[doc(hidden)]
-pub mod search {
-    pub use crate::deprecated::search::*;
-    pub use whitewater_search::search::*;
-}
-
-#[doc(hidden)]
-pub mod series {
-    pub use whitewater_search::series::*;
-}
-
-#[doc(hidden)]
-pub mod shell {
-    pub use whitewater_model::shell::*;
-}
-
-#[doc(hidden)]
-pub mod shrink {
-    pub use crate::deprecated::shrink::*;
-    pub use whitewater_search::shrink::*;
-}
-
-#[doc(hidden)]
-pub mod simulation {
-    pub use whitewater_engine::simulation::*;
-}
-
-#[doc(hidden)]
-pub mod source_lines {
-    pub use whitewater_explain::source_lines::*;
-}
-
-pub mod span {
-    pub use whitewater_model::span::*;
-}
-
-#[doc(hidden)]
-pub mod statistics {
-    pub use whitewater_model::statistics::*;
-}
-
-pub mod store {
-    #[doc(hidden)]
-    pub use crate::deprecated::store::*;
-    pub use whitewater_model::store::*;
-}
-
-pub mod system {
-    pub use crate::released::{Profile, System};
-    pub use whitewater_engine::system::*;
-    pub use whitewater_systems::{described, etcd, maelstrom, nats, raft, redis_sentinel, zookeeper};
-}
-
-pub mod test {
-    pub use whitewater_model::test::*;
-}
-
-#[doc(hidden)]
-pub mod timeline {
-    pub use whitewater_explain::timeline::*;
-}
-
-#[doc(hidden)]
-pub mod verdict {
-    pub use whitewater_model::verdict::*;
-}
-
-#[doc(hidden)]
-pub mod words {
-    pub use whitewater_model::words::*;
-}
-
-pub mod workload {
-    pub use crate::released::Workload;
-}
-
-#[doc(hidden)]
-pub mod world {
-    pub use whitewater_engine::world::*;
-}
+pub mod released;
 
 pub use whitewater_model::{checker, history, seed, synthetic};
 #[doc(hidden)]
 pub use whitewater_model::{clock, disk, future, machine, memory, nearest, number, parallel, program};
+
+/// Clients: how an operation reaches the system under test.
+pub mod client {
+    pub use whitewater_engine::client::{
+        Answer, Client, ClientSpec, Command, Connection, ConnectionClient, DataType, EXPIRED, Endpoint, Garbled,
+        ReadConsistency, Reply, ReplyReader, RespClient,
+    };
+    #[doc(hidden)]
+    pub use whitewater_systems::protocol::grpc;
+    pub use whitewater_systems::protocol::versioned;
+
+    /// RESP, the protocol of Redis.
+    pub mod resp {
+        pub use whitewater_engine::client::resp::{
+            Command, ErrorReply, Garbled, OperationClient, Reply, ReplyReader, RespAnswer, RespClient, RespMapping,
+            StandardMapping,
+        };
+    }
+
+    /// Client programs, in any language.
+    pub mod program {
+        pub use whitewater_systems::protocol::program::{
+            ClientLog, PipedClient, ProgramClient, ProgramCommand, REQUESTS, request_type,
+        };
+    }
+}
+
+/// The exit codes.
+pub mod exit {
+    pub use whitewater_model::exit::{Exit, Failure};
+}
+
+/// Generators, which decide what clients do next.
+pub mod generator {
+    pub use whitewater_model::generator::{Generator, Idle, Invocation, Next, Sequence, Stagger, TimeLimit};
+}
+
+/// Faults: how they are planned, injected, undone and judged.
+pub mod nemesis {
+    #[doc(hidden)]
+    pub use crate::deprecated::nemesis::*;
+    pub use crate::released::nemesis::{
+        for_schedule, is_suitable, plan_for, refusal, refusal_of_schedule, run, run_requested, suitable,
+    };
+    pub use whitewater_engine::nemesis::{
+        ANSWERING_AFTER, Aim, Aims, Domain, Event, FAMILIES, Family, FaultKind, Need, Number, Parameter, Parameters,
+        PlannedFault, Purpose, Round, Schedule, ScheduledFault, Sighting, Sink, Target, Targets, Traits, UPGRADE,
+        Value, Wait, Words, aiming_at_processes, are_all, equipment, nodes_of_role, plan, swarm, usual_families,
+    };
+}
+
+/// Errors and their interpretation.
+pub mod outcome {
+    #[doc(hidden)]
+    pub use crate::deprecated::outcome::*;
+    pub use whitewater_model::outcome::{CallError, Completion, MISMATCH, UNEXPECTED};
+}
+
+/// Runs one test, from the start of its nodes to its verdict.
+pub mod runner {
+    #[doc(hidden)]
+    pub use crate::deprecated::runner::*;
+    pub use crate::released::runner::{Clients, run};
+    #[doc(hidden)]
+    pub use whitewater_engine::runner::{
+        Clock, MessageLine, NOTHING_TO_JUDGE, NotUp, OR_MORE, PROCESS_LIVENESS, never_succeeded, record_of, summary,
+        untested_operations,
+    };
+    pub use whitewater_engine::runner::{
+        Counts, Findings, Observer, Phase, Progress, RunError, RunEvent, SetupProgress, exit_code,
+    };
+}
+
+/// Durations in human-readable form.
+pub mod span {
+    pub use whitewater_model::span::{Span, TIME_LIMIT_MAX};
+}
+
+/// The files of a run.
+pub mod store {
+    #[doc(hidden)]
+    pub use crate::deprecated::store::*;
+    pub use whitewater_model::store::{
+        Certainty, HistoryError, HistoryWriter, KnownHistory, LineReader, Notation, Recorded, RunDir, StateChange,
+        Subject, export, folder_of, is_transaction, known_histories, missing, new_folder, read_any_history,
+        read_events, read_history, read_json, read_text, replace_json, reserve, save_json,
+    };
+}
+
+/// The systems under test: how their nodes are started and queried.
+pub mod system {
+    pub use crate::released::{Profile, System};
+    pub use whitewater_engine::system::{
+        Action, ActionTarget, BoxFuture, Change, CommandRules, Crashes, DataFiles, Endings, InnerFault, InnerFaults,
+        InnerRequest, Joining, LogMatch, LogRules, Loss, Membership, NodePart, NodeSpec, NodeStatus, Pattern, PeerSpec,
+        Program, missing,
+    };
+    pub use whitewater_systems::{described, etcd, maelstrom, nats, raft, redis_sentinel, zookeeper};
+}
+
+/// The plan of a run, and of each node in it.
+pub mod test {
+    pub use whitewater_model::test::{
+        ANY_READS, CommandKind, Commands, Conventions, Equipment, KeepData, Limits, MAIN_PROCESS, Maelstrom,
+        MessageSource, Needs, NetworkKind, NodeSpec, ObservedClients, PEER_PORT, Pacing, Packing, PeerSpec, Printed,
+        RaftSettings, Role, SERVICES, STALE_READS, Spread, StartTime, SystemFile, Test, Topology, User, VALUE_BYTES,
+        client_number,
+    };
+}
+
+/// Workloads: the operations that clients perform, and the guarantees that are checked.
+pub mod workload {
+    pub use crate::released::Workload;
+}
+
+// Only earlier releases documented these.
 #[doc(hidden)]
-pub mod released;
+pub use deprecated::{cluster, doctor, net, search, series, shrink, simulation};
+#[doc(hidden)]
+pub use whitewater_engine::{assertions, world};
+#[doc(hidden)]
+pub use whitewater_model::{shell, statistics, words};

@@ -114,7 +114,7 @@ const CRATES: [&str; 12] = [
     "harness/search/src",
     "harness/explain/src",
     "machine/src",
-    "plan/src",
+    "plan/inner/src",
     "reports/src",
     "src",
     "workloads/src",
@@ -239,7 +239,7 @@ fn in_cycles(folder: &str, parent: &str) -> Vec<String> {
 #[test]
 fn neither_the_commands_nor_the_modules_of_plan_form_a_cycle() {
     assert_eq!(in_cycles("src/commands", "commands::"), [""; 0]);
-    assert_eq!(in_cycles("plan/src", "crate::"), [""; 0]);
+    assert_eq!(in_cycles("plan/inner/src", "crate::"), [""; 0]);
 }
 
 #[test]
@@ -314,8 +314,8 @@ fn imports_are_read_from_paths_and_groups() {
 
 /// Places that may name any system, because they choose one.
 const CHOOSE_SYSTEMS: &[&str] = &[
-    "plan/src/registry.rs",
-    "plan/src/system_file.rs",
+    "plan/inner/src/registry.rs",
+    "plan/inner/src/system_file.rs",
     // `Test::example` names a system, and `test.json` has a field for Maelstrom's settings.
     "harness/model/src/test.rs",
     // The benchmarks compare the own node with etcd.
@@ -330,38 +330,33 @@ const OF_MAELSTROM: &[&str] = &[
     "harness/engine/src/net/pipes",
     "harness/systems/src/protocol/program/piped.rs",
     "workloads/src/maelstrom",
-    "plan/src/maelstrom",
+    "plan/inner/src/maelstrom",
+    "plan/inner/src/deprecated.rs",
     "src/commands/maelstrom.rs",
     // The table `maelstrom` of a system file implies some settings.
-    "plan/src/system_defaults.rs",
+    "plan/inner/src/system_defaults.rs",
     // These declare and dispatch the command `maelstrom`.
     "src/program.rs",
     "src/program",
 ];
 
-/// The file that has the methods of `System` that are older than the profile.
-const OLD_METHODS_IN: &str = "harness/engine/src/system/mod.rs";
-const OLD_METHODS: &str = "allows_tracing fail_over first_start_interval has_links has_trace is_described names_leader \
-    needs_sandbox reads_at_every_node redirects_clients short_timeout start_limit stated_start_limit states_fail_over \
-    waits_relatively";
-
-/// Returns the words of some code, each with the code after it. A text is one word with its quotes. Texts with a space are
+/// Returns the words of some code. A text is one word with its quotes. Texts with a space are
 /// messages, and may name anything. Declarations of modules and re-exports are left out, too.
-fn words(code: &str) -> Vec<(String, String)> {
+fn words(code: &str) -> Vec<String> {
     let is_declaration = |line: &&str| ["mod ", "pub mod ", "pub use "].iter().any(|start| line.starts_with(start));
     let code = Vec::from_iter(code.lines().filter(|line| !is_declaration(line))).join("\n");
     let code = code.replace("\\\\", "").replace("'\"'", "").replace("\\\"", "");
     let mut words = Vec::new();
     for (position, part) in code.split('"').enumerate() {
         if position % 2 == 1 {
-            words.extend((!part.contains(' ')).then(|| (format!("\"{part}\""), String::new())));
+            words.extend((!part.contains(' ')).then(|| format!("\"{part}\"")));
             continue;
         }
         let mut rest = part;
         while let Some(start) = rest.find(|c: char| c.is_alphabetic()) {
             let end =
                 rest[start..].find(|c: char| !c.is_alphanumeric() && c != '_').map_or(rest.len(), |at| start + at);
-            words.push((rest[start..end].to_owned(), rest[end..].chars().take(8).collect()));
+            words.push(rest[start..end].to_owned());
             rest = &rest[end..];
         }
     }
@@ -376,8 +371,9 @@ fn identities() -> Vec<(String, PathBuf)> {
     for (path, code) in sources(&systems) {
         let Some((_, rest)) = code.split_once("impl System for ") else { continue };
         let home = systems.join(path.strip_prefix(&systems).expect("a path inside").iter().next().expect("a name"));
-        identities.push((words(rest)[0].0.clone(), home.clone()));
-        let name = rest.split_once("fn name(").and_then(|(_, rest)| rest.split('}').next()?.split('"').nth(1));
+        identities.push((words(rest)[0].clone(), home.clone()));
+        let name = rest.split_once("SystemSpec::new(").or(rest.split_once(" name: "));
+        let name = name.and_then(|(_, rest)| rest.trim_start().strip_prefix('"')?.split('"').next());
         if let Some(name) = name {
             identities.push((format!("\"{name}\""), home.clone()));
             identities.push((name.to_uppercase().replace('-', "_"), home.clone()));
@@ -393,12 +389,9 @@ fn asks_for_identity(path: &Path, code: &str, identities: &[(String, PathBuf)]) 
         let home = identities.iter().find(|(identity, _)| identity == word).map(|(_, home)| home);
         home.is_some_and(|home| !workspace().join(path).starts_with(home))
     };
-    let knows_maelstrom = is_in(OF_MAELSTROM) || is_in(&["harness/systems/src/maelstrom.rs", OLD_METHODS_IN]);
-    let offends = |(word, after): &(String, String)| {
-        // A test and a cluster have methods of these two names, without parameters.
-        let is_namesake = ["fail_over", "start_limit"].contains(&word.as_str())
-            && (after.starts_with("()") || after.starts_with("(&self)"));
-        let is_old = OLD_METHODS.split(' ').any(|name| name == word) && after.starts_with('(') && !is_namesake;
+    let knows_maelstrom =
+        is_in(OF_MAELSTROM) || is_in(&["harness/systems/src/maelstrom.rs", "harness/engine/src/system/spec.rs"]);
+    let offends = |word: &String| {
         let names_system = match word.to_lowercase().contains("maelstrom") {
             true => !knows_maelstrom,
             // A table of the system file has this name, too.
@@ -407,9 +400,9 @@ fn asks_for_identity(path: &Path, code: &str, identities: &[(String, PathBuf)]) 
             false if word == "\"etcd\"" && is_in(&["harness/model/src/test/raft.rs"]) => false,
             false => is_foreign(word),
         };
-        is_old && !is_in(&[OLD_METHODS_IN]) || names_system && !is_in(CHOOSE_SYSTEMS)
+        names_system && !is_in(CHOOSE_SYSTEMS)
     };
-    words(code).into_iter().filter(offends).map(|(word, _)| word).collect()
+    words(code).into_iter().filter(offends).collect()
 }
 
 #[test]
@@ -435,9 +428,6 @@ fn each_way_to_ask_for_a_system_is_noticed() {
         "Arc::new(ZooKeeperSystem)",
         "let quote = '\"'; test.maelstrom.is_some()",
         "test.is_as_maelstrom()",
-        "system.has_trace()",
-        "system.fail_over(&test)",
-        "fn needs_sandbox(&self) -> bool {",
     ] {
         assert!(
             asks("harness/engine/src/runner/mod.rs", code) && asks("harness/systems/src/etcd/mod.rs", code),
@@ -453,7 +443,7 @@ fn each_way_to_ask_for_a_system_is_noticed() {
 /// The places that may name any nemesis.
 const NAME_NEMESES: &[&str] = &[
     "harness/engine/src/nemesis/faults",
-    "plan/src/registry.rs",
+    "plan/inner/src/registry.rs",
     // Help has examples.
     "src/program/help.rs",
 ];
@@ -473,7 +463,7 @@ const NAMES_ALLOWED: &[(&str, &str)] = &[
     ("harness/model/src/test/equipment.rs", "NEMESES clients clock membership"),
     ("machine/src/disk/mod.rs", "NEMESES disk file-crash power"),
     // The challenges prescribe their faults.
-    ("plan/src/maelstrom/challenge.rs", "partition"),
+    ("plan/inner/src/maelstrom/challenge.rs", "partition"),
     // An operation of the bank.
     ("checker/src/durability/bank.rs", "transfer"),
     ("checker/src/invariants/bank.rs", "transfer"),
@@ -481,14 +471,14 @@ const NAMES_ALLOWED: &[(&str, &str)] = &[
     ("harness/engine/src/client", "transfer"),
     ("harness/systems/src/protocol", "transfer"),
     ("harness/systems/src/doctor/operations.rs", "transfer"),
-    ("plan/src/check/fitting.rs", "transfer"),
+    ("plan/inner/src/check/fitting.rs", "transfer"),
     ("workloads/src/bank.rs", "transfer"),
     // The actions of a system, which a search counts one by one.
     ("harness/search/src/search/state/verdict.rs", "action"),
     ("reports/src/search/page.rs", "action"),
     // The setting for operations per second.
     ("harness/search/src/search/space.rs", "rate"),
-    ("plan/src/reproduce.rs", "rate"),
+    ("plan/inner/src/reproduce.rs", "rate"),
     // The clients, as an end of links, as a column or in a count.
     ("harness/engine/src/runner/setup/summary.rs", "clients"),
     ("reports/src/run.rs", "clients"),
@@ -528,7 +518,7 @@ const NAMES_ALLOWED: &[(&str, &str)] = &[
     ("reports/src/html", "lost"),
     ("reports/src/explanation/crash/step.rs", "lost"),
     // A setting, and a field of a request for a vote.
-    ("plan/src/planner.rs", "rate"),
+    ("plan/inner/src/planner.rs", "rate"),
     ("checker/src/raft_messages/decode/json/mod.rs", "transfer"),
 ];
 
@@ -536,11 +526,11 @@ const NAMES_ALLOWED: &[(&str, &str)] = &[
 /// after the word `nemesis` in a longer text, or through a constant.
 fn named_faults(code: &str) -> BTreeSet<&'static str> {
     let words = words(code);
-    let texts = words.iter().filter_map(|(word, _)| word.strip_prefix('"')?.strip_suffix('"'));
+    let texts = words.iter().filter_map(|word| word.strip_prefix('"')?.strip_suffix('"'));
     let options = code.split("nemesis ").skip(1).filter_map(|rest| rest.split([' ', '"', '`']).next());
     let used: BTreeSet<&str> = texts.chain(options).flat_map(|text| text.split([',', '+'])).collect();
     let names = FAMILIES.iter().flat_map(|family| family.kinds.iter().map(|kind| kind.name).chain([family.name]));
-    let constants = NEMESIS_CONSTANTS.into_iter().filter(|constant| words.iter().any(|(word, _)| word == constant));
+    let constants = NEMESIS_CONSTANTS.into_iter().filter(|constant| words.iter().any(|word| word == constant));
     names.filter(|name| used.contains(name)).chain(constants).collect()
 }
 

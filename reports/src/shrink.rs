@@ -68,14 +68,14 @@ impl Estimate {
 
 impl ShrinkResult {
     /// `reproduce` returns the command for a test with the given options for its faults.
-    pub fn new(
+    pub fn of(
         shrinking: &Shrinking,
         shrunk: Shrunk,
         (folder, run): (&Path, Option<&RunDir>),
-        reproduce: fn(&RunSpec, &str) -> String,
+        reproduce: impl Fn(&RunSpec, &str) -> String,
     ) -> ShrinkResult {
         let schedule_file = from_here(&folder.join("schedule.toml")).to_owned();
-        let mut test = shrunk.scenario.test(&shrinking.test);
+        let mut test = shrinking.test.with(|base| shrunk.scenario.test(&base));
         test.reproduce = reproduce(&test, &format!("--schedule {}", quote(&schedule_file)));
         // No option of `test` repeats a trial of a search exactly.
         if let Some((run, (program, _))) = run.filter(|_| test.is_cued()).zip(test.reproduce.split_once(" test ")) {

@@ -15,13 +15,13 @@ use crate::{
     exit::Exit,
     interrupt::{exit_of, is_interrupted, remember_violation},
 };
-use plan::{Options, Planner, TestOptions};
 use reports::{
     compare::{Comparison, MeasuredRun, percent, read_runs},
     wrap::beside,
 };
 use serde_json::json;
 use std::path::Path;
+use whitewater_plan::{Options, Planner, TestOptions};
 use whitewater_search::series::{Keep, Outcome, Proposal, Strategy};
 
 /// The names of both sides in the output, and of the folders with their runs.
@@ -57,7 +57,7 @@ pub fn run(options: &TestCommandOptions) -> Result<Exit, Failure> {
     };
     let mut sides = vec![(NEW, Options::default())];
     if earlier.is_none() {
-        sides.insert(0, (OLD, plan::with_baseline(&first, baseline).map_err(Failure::bad_input)?));
+        sides.insert(0, (OLD, whitewater_plan::with_baseline(&first, baseline).map_err(Failure::bad_input)?));
     }
     enter_network(first.network)?;
     let out = folder(&first.out, "baseline")?;

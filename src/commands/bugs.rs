@@ -10,13 +10,13 @@ use crate::{
     exit::Exit,
     interrupt::{exit_of, is_interrupted, remember_violation},
 };
-use plan::{
+use serde::Serialize;
+use whitewater_model::{test::NetworkKind, words::markdown};
+use whitewater_plan::{
     Options, TestOptions,
     bugs::{self, Runs},
     registry,
 };
-use serde::Serialize;
-use whitewater_model::{test::NetworkKind, words::markdown};
 use whitewater_search::series::Keep;
 
 pub fn run(options: &BugsOptions) -> Result<Exit, Failure> {
@@ -42,7 +42,7 @@ pub fn run(options: &BugsOptions) -> Result<Exit, Failure> {
         out: folder(&options.out, "bugs")?,
         tell_correct: remember_violation,
     };
-    let rows = runs.measure(&mut series(Keep::Nothing, options.jobs.unwrap_or(1))?, &bugs, &workloads)?;
+    let rows = runs.rows(&mut series(Keep::Nothing, options.jobs.unwrap_or(1))?, &bugs, &workloads)?;
     options.format.print(&rows, || bugs::table(&rows))?;
     if rows.iter().flat_map(|row| row.with_bug.iter().chain(&row.correct)).any(|run| run.folder.is_some()) {
         eprintln!("the kept runs are in {}", runs.out.display());
@@ -66,7 +66,7 @@ fn search_all(options: &BugsOptions, bugs: &[String]) -> Result<Exit, Failure> {
         &Options::new(TestOptions { system: options.system.clone(), ..TestOptions::default() }),
         options.black_box,
     );
-    let needs_sandbox = plan::test(&chosen).map_err(Failure::bad_input)?.network == NetworkKind::Sandbox;
+    let needs_sandbox = whitewater_plan::test(&chosen).map_err(Failure::bad_input)?.network == NetworkKind::Sandbox;
     let network = if needs_sandbox { NetworkKind::Sandbox } else { options.network };
     if !options.deterministic {
         enter_network(network)?;

@@ -5,7 +5,6 @@ use crate::{
     Failure,
     interrupt::{self, is_interrupted},
 };
-use plan::{promise, system_file};
 use reports::Rendered;
 use std::{
     fs,
@@ -34,6 +33,7 @@ use whitewater_model::{
     store::{RunDir, new_folder},
     test::{NetworkKind, RunSpec},
 };
+use whitewater_plan::{promise, system_file};
 use whitewater_search::{
     control,
     series::{Ended, Host, Keep, Series},

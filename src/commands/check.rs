@@ -8,7 +8,6 @@ use crate::{
     out_of_memory,
 };
 use node::server::ByteSize;
-use plan::check::{self, Checked, Judged, Limits};
 use reports::{
     BULLET,
     wrap::{NO_BREAK, beside},
@@ -20,6 +19,7 @@ use whitewater_model::{
     history::event_number,
     memory::free_bytes,
 };
+use whitewater_plan::check::{self, Checked, Judged, Limits};
 
 /// Checks each file. The worst verdict decides the exit code.
 pub fn run(options: &CheckOptions) -> Result<Exit, Failure> {

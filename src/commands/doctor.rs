@@ -5,10 +5,10 @@ use super::{
     print,
 };
 use crate::{Failure, exit::Exit};
-use plan::{Options, TestOptions, config::Span, promise, registry, system_file};
 use std::{cell::Cell, fs, path::PathBuf};
 use whitewater_engine::system::missing;
 use whitewater_model::{machine::raise_open_files, store::RunDir};
+use whitewater_plan::{Options, TestOptions, config::Span, promise, registry, system_file};
 use whitewater_search::series::Host;
 use whitewater_systems::doctor;
 
@@ -45,7 +45,7 @@ pub fn run(options: &DoctorOptions) -> Result<Exit, Failure> {
 /// Tries what a test with the default settings and any fault needs of the machine.
 fn machine() -> Result<Exit, Failure> {
     let options = Options::new(TestOptions { nemesis: Some(vec![registry::ALL.to_owned()]), ..TestOptions::default() });
-    let checks = doctor::machine(&plan::test(&options).map_err(Failure::bad_input)?.base);
+    let checks = doctor::machine(&whitewater_plan::test(&options).map_err(Failure::bad_input)?.base);
     for (name, is_allowed) in &checks {
         match is_allowed {
             Ok(()) => print(&format!("ok       {name}")),
@@ -71,7 +71,7 @@ fn system(
         nemesis: Some(nemesis),
         ..TestOptions::default()
     });
-    let test = plan::test(&options).map_err(Failure::bad_input)?;
+    let test = whitewater_plan::test(&options).map_err(Failure::bad_input)?;
     let system = system_file::system(&test).map_err(Failure::bad_input)?;
     if let Some(missing) = missing(system.spec().programs, &test) {
         return Err(Failure::bad_input(missing));

@@ -11,7 +11,6 @@ use crate::{
     exit::Exit,
     interrupt::{exit_of, is_interrupted},
 };
-use plan::{Options, TestOptions, system_file};
 use serde::{Deserialize, Serialize};
 use std::path::Path;
 use whitewater_model::{
@@ -20,6 +19,7 @@ use whitewater_model::{
     test::{NetworkKind, RunSpec},
     words::markdown,
 };
+use whitewater_plan::{Options, TestOptions, system_file};
 use whitewater_search::series::{Keep, Outcome, Proposal};
 
 const CASES: &str = include_str!("../findings.toml");
@@ -92,7 +92,7 @@ impl Row {
             let mut test = Options::parse(&case.options)?.with(|base| TestOptions { seed: Some(seed), ..base });
             test.out = Some(out.to_owned());
             test.binary = Some(options.binary.clone()).filter(|binary| !binary.is_empty());
-            plan::plan(&test).map(|plan| Proposal::new(&case.name, plan))
+            whitewater_plan::plan(&test).map(|plan| Proposal::new(&case.name, plan))
         });
         let plans: Vec<_> = plans.collect::<Result<_, _>>().map_err(Failure::bad_input)?;
         let system = name_and_version(&plans[0].test).map_err(Failure::bad_input)?;
@@ -173,7 +173,7 @@ mod tests {
     fn every_case_can_be_planned() {
         for case in cases() {
             let options = Options::parse(&case.options).expect("options of test");
-            let (test, _) = plan::plan(&options).expect("a plan");
+            let (test, _) = whitewater_plan::plan(&options).expect("a plan");
             let help =
                 crate::program::command().find_subcommand_mut("findings").expect("a command").render_help().to_string();
             assert!(help.contains(&case.name), "the help does not name {}", case.name);

@@ -2,7 +2,6 @@
 
 use super::print;
 use crate::{Failure, exit::Exit};
-use plan::{registry::SYSTEMS, start_command};
 use std::{
     fmt::Write as _,
     fs,
@@ -11,6 +10,7 @@ use std::{
     path::{Path, PathBuf},
 };
 use whitewater_model::{nearest, shell::quote, similar};
+use whitewater_plan::{registry::SYSTEMS, start_command};
 
 /// Options of `init`.
 #[derive(Debug, clap::Args)]

@@ -6,11 +6,11 @@ use crate::{
     cli::{Format, ListOptions},
     exit::Exit,
 };
-use plan::registry;
 use reports::wrap::beside;
 use serde_json::{Value, json};
 use whitewater_engine::nemesis::{Aims, Family, FaultKind};
 use whitewater_model::nearest;
+use whitewater_plan::registry;
 
 /// Lists the names of one kind, or all.
 pub fn run(options: &ListOptions) -> Result<Exit, Failure> {

@@ -11,7 +11,6 @@ use crate::{
     interrupt::{exit_of, remember_violation},
 };
 use clap::{Args as _, FromArgMatches as _};
-use plan::maelstrom::{MaelstromCommand, MaelstromOptions, NodeTestOptions, challenge, stricter};
 use reports::wrap::beside;
 use std::{fs, io, os::unix::fs::symlink};
 use whitewater_model::{
@@ -20,6 +19,7 @@ use whitewater_model::{
     store::{RunDir, read_history},
     test::Printed,
 };
+use whitewater_plan::maelstrom::{MaelstromCommand, MaelstromOptions, NodeTestOptions, challenge, stricter};
 use whitewater_search::series::Host as _;
 
 /// The name of this command, and that of a link through which the program behaves as if it were given.
@@ -65,7 +65,7 @@ fn test(mut options: NodeTestOptions) -> Result<Exit, Failure> {
 
 /// `words` are the options as the user has written them.
 fn test_once(options: &NodeTestOptions, words: &[String], seed: Option<u64>) -> Result<Exit, Failure> {
-    let (mut test, faults) = options.plan(seed).map_err(Failure::bad_input)?;
+    let (mut test, faults) = options.run_spec(seed).map_err(Failure::bad_input)?;
     writable(&test)?;
     let mut words: Vec<String> = words.iter().map(quote).collect();
     let count = if options.test_count.get() > 1 { " --test-count 1" } else { "" };
@@ -75,7 +75,7 @@ fn test_once(options: &NodeTestOptions, words: &[String], seed: Option<u64>) -> 
             format!("--seed {}{count}", test.seed),
         );
     }
-    test.reproduce = format!("{} {NAME} test {}", plan::start_command(), words.join(" "));
+    test.reproduce = format!("{} {NAME} test {}", whitewater_plan::start_command(), words.join(" "));
     // The line of progress would be mixed with the logs.
     let program =
         Program { shows_tests: test.maelstrom.as_ref().is_none_or(|nodes| nodes.printed == Printed::default()) };

@@ -6,16 +6,17 @@ use crate::{
     cli::{Format, PlanOptions, TestAllOptions},
     exit::Exit,
 };
-use plan::{TestOptions, config::written, option, start_command};
 use serde_json::json;
 use std::fmt::Write as _;
+use whitewater_plan::{TestOptions, config::written, option, start_command};
 
 /// Prints the command of each slice, one a line.
 pub fn run(options: &PlanOptions) -> Result<Exit, Failure> {
     let (seed, cells) = match options.search {
         Some(budget) => (search::check(budget, &options.tests.test)?, None),
         None => {
-            let cells = plan::matrix(&options.tests.test, options.tests.times).map_err(Failure::bad_input)?;
+            let cells =
+                whitewater_plan::matrix(&options.tests.test, options.tests.times).map_err(Failure::bad_input)?;
             (cells[0].test.seed, Some(cells))
         }
     };

@@ -2,9 +2,9 @@
 
 use super::{carry_out::draw, print};
 use crate::{Failure, cli::ReportOptions, exit::Exit, interrupt};
-use plan::system_file::absolute;
 use std::{path::Path, process::Command};
 use whitewater_model::store::{RunDir, folder_of, missing};
+use whitewater_plan::system_file::absolute;
 
 pub fn run(options: &ReportOptions) -> Result<Exit, Failure> {
     let directory = absolute(&folder_of(&options.run));

@@ -11,7 +11,6 @@ use crate::{
     interrupt::{exit_of, is_interrupted, remember_violation},
 };
 use clap::builder::PossibleValuesParser;
-use plan::{Options, TestOptions, config::Span, registry};
 use serde::Serialize;
 use std::{
     collections::BTreeMap,
@@ -19,6 +18,7 @@ use std::{
 };
 use whitewater_engine::system::missing;
 use whitewater_model::words::plural;
+use whitewater_plan::{Options, TestOptions, config::Span, registry};
 use whitewater_search::{
     search::{self, Limits, Listener, Search, State},
     series::{Keep, Slice},
@@ -75,7 +75,7 @@ pub fn run(options: &SearchOptions) -> Result<Exit, Failure> {
 
 /// Checks the options of a search that `plan` divides, and returns its seed.
 pub fn check(budget: Span, test: &Options) -> Result<u64, Failure> {
-    let variants = plan::search::variants(test).map_err(Failure::bad_input)?;
+    let variants = whitewater_plan::search::variants(test).map_err(Failure::bad_input)?;
     variants.check_budget("search", budget, false)?;
     Ok(variants.first().usual.seed)
 }
@@ -83,10 +83,14 @@ pub fn check(budget: Span, test: &Options) -> Result<u64, Failure> {
 /// Searches, and returns the result with its folder.
 pub fn search(options: &SearchOptions) -> Result<(State, PathBuf), Failure> {
     let given = registry::with_black_box(&options.test, options.black_box);
-    let variants = plan::search::variants(&given).map_err(Failure::bad_input)?;
+    let variants = whitewater_plan::search::variants(&given).map_err(Failure::bad_input)?;
     let usual = &variants.first().usual;
-    let accepted =
-        options.accept.as_deref().map(plan::search::read_accepted).transpose().map_err(Failure::bad_input)?;
+    let accepted = options
+        .accept
+        .as_deref()
+        .map(whitewater_plan::search::read_accepted)
+        .transpose()
+        .map_err(Failure::bad_input)?;
     if let Some(missing) = variants.spaces.iter().find_map(|space| missing(space.system.spec().programs, &space.usual))
     {
         return Err(Failure::bad_input(missing));
@@ -106,7 +110,9 @@ pub fn search(options: &SearchOptions) -> Result<(State, PathBuf), Failure> {
     }
     let may_choose = !options.real && !usual.deterministic && options.budget.0 >= search::SIMULATING_MIN;
     let simulated = may_choose
-        .then(|| plan::search::variants(&given.with(|base| TestOptions { deterministic: true, ..base })).ok())
+        .then(|| {
+            whitewater_plan::search::variants(&given.with(|base| TestOptions { deterministic: true, ..base })).ok()
+        })
         .flatten();
     // A simulation needs less of the machine than a sandbox does.
     let (variants, simulated) = match (enter_world(usual), &simulated) {
@@ -115,8 +121,7 @@ pub fn search(options: &SearchOptions) -> Result<(State, PathBuf), Failure> {
     };
     let folder = options.resume.clone().map_or_else(|| folder(&usual.out, "search"), Ok)?;
     let limits = Limits { time: options.budget.0, trials: options.trials, jobs: options.jobs.map(usize::from) };
-    let mut search =
-        Search::with_limits(variants, accepted.unwrap_or_default(), (state, folder.clone()), limits, &Terminal)?;
+    let mut search = Search::new(variants, accepted.unwrap_or_default(), (state, folder.clone()), limits, &Terminal)?;
     simulated.into_iter().for_each(|variants| search.may_simulate(variants));
     search.sources.clone_from(&options.sources);
     let budget = options.trials.map_or(options.budget.to_string(), |trials| plural(trials, "trial", "trials"));
@@ -131,7 +136,7 @@ pub fn merge(options: &MergeOptions) -> Result<Exit, Failure> {
     let warn = |warning| eprintln!("warning: {warning}");
     let parts = search::read_parts(&options.folders, warn)?;
     let merged = folder(&options.out, "merged")?;
-    let mut whole = search::merge(parts, &merged, plan::start_command(), warn)?;
+    let mut whole = search::merge(parts, &merged, whitewater_plan::start_command(), warn)?;
     write_reports(&mut whole, &merged)?;
     reports::search::write_junit(&whole, &options.junit).map_err(Failure::trouble)?;
     print(&whole, &merged, options.format)
@@ -139,7 +144,7 @@ pub fn merge(options: &MergeOptions) -> Result<Exit, Failure> {
 
 fn write_reports(state: &mut State, folder: &Path) -> Result<(), Failure> {
     state.runs_to_render(folder).iter().for_each(render);
-    plan::search::write_accepted(&state.findings, folder).map_err(Failure::trouble)?;
+    whitewater_plan::search::write_accepted(&state.findings, folder).map_err(Failure::trouble)?;
     reports::search::write(state, folder).map_err(Failure::trouble)
 }
 

@@ -10,7 +10,6 @@ use crate::{
     exit::Exit,
     interrupt::{exit_of, is_interrupted, remember_violation},
 };
-use plan::{config::Span, recorded::Recorded, system_file};
 use reports::{
     shrink::{ShrinkResult, without_result},
     wrap::beside,
@@ -21,6 +20,7 @@ use whitewater_model::{
     store::{RunDir, new_folder},
     test::Test,
 };
+use whitewater_plan::{config::Span, recorded::Recorded, system_file};
 use whitewater_search::{series::Keep, shrink::Shrinking};
 
 const BUDGET_MIN: Duration = Duration::from_secs(5);
@@ -64,7 +64,7 @@ pub fn search(options: &ShrinkOptions) -> Result<Found, Failure> {
         Ok(found) => found,
         Err(failures) => return Ok(Err(without_result(shrinking.budget, &failures))),
     };
-    let outcome = ShrinkResult::new(&shrinking, shrunk, (&folder, run.as_ref()), plan::reproduce);
+    let outcome = ShrinkResult::of(&shrinking, shrunk, (&folder, run.as_ref()), whitewater_plan::reproduce);
     outcome.save().map_err(Failure::trouble)?;
     Ok(Ok((outcome, run)))
 }

@@ -18,7 +18,7 @@ pub fn run(options: &TestCommandOptions) -> Result<Exit, Failure> {
     if !options.comparison.baseline.is_empty() {
         return baseline::run(options);
     }
-    let (test, plan) = plan::plan(&options.test).map_err(Failure::bad_input)?;
+    let (test, plan) = whitewater_plan::plan(&options.test).map_err(Failure::bad_input)?;
     if options.pack && !test.deterministic {
         return Err(Failure::bad_input(format!("--pack: {}", pack::NOT_DETERMINISTIC)));
     }

@@ -17,7 +17,7 @@ use whitewater_search::series::{Keep, Outcome, SliceLog};
 
 /// Runs the tests of the matrix, or of a slice of it, and prints the table.
 pub fn run(options: &TestAllOptions) -> Result<Exit, Failure> {
-    let all = plan::matrix(&options.test, options.times).map_err(Failure::bad_input)?;
+    let all = whitewater_plan::matrix(&options.test, options.times).map_err(Failure::bad_input)?;
     let total = all.len();
     let mut cells = options.slice.select(all).map_err(Failure::bad_input)?;
     enter_world(&cells[0].test)?;

@@ -3,7 +3,7 @@
 use super::help;
 use crate::{cli, commands, exit::Exit};
 use clap::{CommandFactory, Parser, Subcommand};
-use plan::{config, registry};
+use whitewater_plan::{config, registry};
 
 /// Tests whether a replicated system keeps its promises under faults.
 ///
@@ -87,7 +87,7 @@ pub enum Command {
     /// Write an example to start from: a small system of your own, PostgreSQL, MongoDB and others
     Init(commands::init::InitOptions),
     /// Test a program that was written for Maelstrom or for Fly.io's Gossip Glomers, with Maelstrom's own options
-    Maelstrom(plan::maelstrom::MaelstromOptions),
+    Maelstrom(whitewater_plan::maelstrom::MaelstromOptions),
     /// Test each workload with each nemesis (kind of fault)
     TestAll(cli::TestAllOptions),
     /// Start a cluster, keep it running, and inject faults into it by hand

@@ -134,7 +134,7 @@ pub fn run(options: &CheckOptions) -> Result<Measured, Failure> {
     }
     let report = Report {
         version: 1,
-        host: plan::host(),
+        host: whitewater_plan::host(),
         rounds: options.rounds,
         clients: CLIENTS,
         rows,
@@ -172,7 +172,8 @@ fn measure_transactions(count: u64, options: &CheckOptions) -> Result<Row, Failu
 }
 
 fn measure_coordination(sort: &coordination::Sort, count: u64, options: &CheckOptions) -> Result<Row, Failure> {
-    let checker = plan::registry::checker_of(sort.model, serde_json::Value::Null).map_err(Failure::trouble)?;
+    let checker =
+        whitewater_plan::registry::checker_of(sort.model, serde_json::Value::Null).map_err(Failure::trouble)?;
     let record = sort.record(count);
     timed(sort.name, (coordination::KEYS, record.operations.len()), options, || {
         checker.check(&record, Budget::default()).verdict

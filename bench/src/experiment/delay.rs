@@ -9,11 +9,11 @@ use super::{
     table::{cell, spread},
 };
 use crate::{BenchError, Load, Measurement, Operation, RunningCluster, Target, Wiring};
-use plan::config::Span;
 use serde::Serialize;
 use std::time::Duration;
 use tokio::time::sleep;
 use whitewater_model::exit::Failure;
+use whitewater_plan::config::Span;
 
 /// The results, as `--format json` prints them.
 #[derive(Debug, Serialize)]

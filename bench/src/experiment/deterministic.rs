@@ -38,7 +38,7 @@ async fn cost(options: &DeterministicOptions, seed: usize, flag: Option<&str>) -
     };
     let (out, mut command) = (
         tempfile::tempdir_in(".").map_err(Failure::machine)?,
-        Command::new(plan::program().map_err(Failure::trouble)?),
+        Command::new(whitewater_plan::program().map_err(Failure::trouble)?),
     );
     command.arg("test").args(&options.test).args(flag).args(["--seed", &seed.to_string(), "--out"]).arg(out.path());
     let (before, start) = (used()?, Instant::now());

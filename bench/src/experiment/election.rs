@@ -7,11 +7,11 @@ use super::{
     plan,
 };
 use crate::{Electorate, Replacement};
-use plan::config::{Span, SpanRange};
 use reports::{Curve, Panel, draw_elections};
 use serde::Serialize;
 use std::time::Duration;
 use whitewater_model::exit::Failure;
+use whitewater_plan::config::{Span, SpanRange};
 
 /// The ranges of timeouts, in milliseconds, in the upper half of the figure. They show how much randomness is needed.
 const BY_RANDOMNESS: [(u64, u64); 6] = [(150, 150), (150, 151), (150, 155), (150, 175), (150, 200), (150, 300)];

@@ -20,13 +20,13 @@ pub use options::{BenchOptions, Experiment};
 pub use pipes::ring_node;
 
 use crate::Wiring;
-use plan::{
-    Options, TestOptions,
-    config::{Span, SpanRange},
-};
 use serde::Serialize;
 use std::time::Duration;
 use whitewater_model::{exit::Failure, test::Test};
+use whitewater_plan::{
+    Options, TestOptions,
+    config::{Span, SpanRange},
+};
 
 /// The defaults of etcd. With shorter timeouts, a busy machine could cause elections during the measurement.
 const HEARTBEAT: Duration = Duration::from_millis(100);
@@ -72,7 +72,7 @@ pub async fn measure(options: &BenchOptions) -> Result<Measured, Failure> {
 fn plan(nodes: usize, seed: Option<u64>, times: Option<(SpanRange, Duration)>) -> Result<Test, Failure> {
     let (timeout, heartbeat) = times.unwrap_or((ELECTION_TIMEOUT, HEARTBEAT));
     let (election_timeout, heartbeat) = (Some(timeout), Some(Span(heartbeat)));
-    let test = plan::test(&Options::new(TestOptions {
+    let test = whitewater_plan::test(&Options::new(TestOptions {
         nodes: Some(nodes),
         election_timeout,
         heartbeat,

@@ -2,11 +2,11 @@
 
 use crate::{ClusterSetup, Wiring};
 use clap::{Args, Subcommand, ValueEnum};
-use plan::{
+use std::{num::NonZeroUsize, path::PathBuf, time::Duration};
+use whitewater_plan::{
     config::{Span, SpanRange},
     within,
 };
-use std::{num::NonZeroUsize, path::PathBuf, time::Duration};
 
 /// Options of `bench`.
 #[derive(Debug, Args)]

@@ -4,7 +4,6 @@
 
 use super::{Measured, options::PipesOptions, table::spread};
 use nix::time::{ClockId, clock_gettime};
-use plan::config::Span;
 use reports::text::count;
 use serde_json::{Value, json};
 use std::{
@@ -17,6 +16,7 @@ use std::{
 use tokio::time::{sleep, timeout};
 use whitewater_engine::net::Pipes;
 use whitewater_model::{exit::Failure, test::Maelstrom};
+use whitewater_plan::config::Span;
 
 /// The number of nodes, and the messages with which each begins, for the rate and for the latency.
 const BUSY: (usize, usize) = (3, 64);
@@ -31,7 +31,7 @@ impl Ring {
     fn start((nodes, messages): (usize, usize)) -> io::Result<Ring> {
         let mut ring = Ring(Vec::new());
         for node in 0..nodes {
-            let mut command = Command::new(plan::program().map_err(io::Error::other)?);
+            let mut command = Command::new(whitewater_plan::program().map_err(io::Error::other)?);
             command.args(["bench", "ring-node"]).args([node, (node + 1) % nodes, messages].map(|it| it.to_string()));
             ring.0.push(command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn()?);
         }

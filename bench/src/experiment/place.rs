@@ -44,7 +44,7 @@ impl Place {
     }
 
     pub fn site(&self, nodes: usize) -> Site {
-        Site { version: 1, host: plan::host(), filesystem: self.filesystem.clone(), nodes }
+        Site { version: 1, host: whitewater_plan::host(), filesystem: self.filesystem.clone(), nodes }
     }
 
     /// Returns the folder for the nodes of one cluster.

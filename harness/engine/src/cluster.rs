@@ -2,7 +2,6 @@
 
 pub(crate) mod activity;
 mod clock;
-mod deprecated;
 mod disk;
 pub(crate) mod end;
 mod failures;

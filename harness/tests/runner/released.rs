@@ -1,6 +1,7 @@
 //! The released traits, as other projects implement and call them.
 
 use harness::{
+    released::{SystemAdapter, released_system},
     span::Span,
     system::{
         BoxFuture, NodeSpec, NodeStatus, Profile, System,
@@ -11,7 +12,8 @@ use harness::{
     },
     test::{Maelstrom, NetworkKind, Test},
 };
-use std::{io, net::SocketAddr, process::Command, time::Duration};
+use std::{io, net::SocketAddr, process::Command, sync::Arc, time::Duration};
+use whitewater_engine::client::OperationKind;
 
 /// A system that states no profile, and overrides some of the older methods.
 struct Older {
@@ -33,6 +35,9 @@ impl System for Older {
     }
     fn has_trace(&self) -> bool {
         self.has_trace
+    }
+    fn offers_extra(&self, function: &str) -> bool {
+        function == "delete"
     }
     fn needs_sandbox(&self) -> bool {
         true
@@ -66,4 +71,20 @@ fn the_older_methods_return_what_a_profile_states() {
     assert!(!piped(None).states_fail_over() && !piped(None).names_leader());
     let limits = [None, Some(Span(Duration::from_secs(3)))].map(|limit| piped(limit).start_limit(&test));
     assert_eq!(limits, [12, 3].map(Duration::from_secs));
+}
+
+#[test]
+fn a_built_in_system_keeps_the_facts_that_the_released_trait_lacks() {
+    let released = released_system(Arc::new(EtcdSystem));
+    assert!(released.offers_extra("grant") && !released.offers_extra("submit"));
+    let adapted: &dyn whitewater_engine::system::System = &SystemAdapter::new(released);
+    assert!(adapted.spec().takes_long_numbers && adapted.offers(OperationKind::Lease, "grant"));
+    assert!(adapted.capabilities().inspector.status_poller(([127, 0, 0, 1], 1).into()).is_some());
+}
+
+#[test]
+fn a_system_of_another_project_offers_only_the_further_functions_that_it_names() {
+    let adapted: &dyn whitewater_engine::system::System = &SystemAdapter::new(&Older { has_trace: false });
+    let offered = ["write", "delete", "watch"].map(|f| adapted.offers(OperationKind::Watch.defining(f), f));
+    assert_eq!(offered, [true, true, false]);
 }

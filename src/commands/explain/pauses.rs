@@ -9,9 +9,9 @@ use crate::{
     },
     interrupt::is_interrupted,
 };
-use plan::recorded::Recorded;
 use std::fs;
 use whitewater_model::span::Span;
+use whitewater_plan::recorded::Recorded;
 use whitewater_search::series::Keep;
 
 /// Keeps the replay with the fewest pauses in the run's folder.

@@ -6,7 +6,6 @@ use crate::{
     exit::Exit,
     interrupt::is_interrupted,
 };
-use plan::recorded::Recorded;
 use std::{
     fs,
     time::{Duration, Instant},
@@ -21,6 +20,7 @@ use whitewater_model::{
     store::{RunDir, read_json},
     test::{RunSpec, SystemFile, Test},
 };
+use whitewater_plan::recorded::Recorded;
 
 const BUDGET: Duration = Duration::from_secs(120);
 

@@ -13,7 +13,6 @@ use crate::{
     exit::Exit,
     interrupt::{exit_of, is_interrupted, remember_violation},
 };
-use plan::recorded::Recorded;
 use reports::wrap::beside;
 use std::collections::BTreeSet;
 use whitewater_engine::{
@@ -27,6 +26,7 @@ use whitewater_model::{
     test::{Packing, RunSpec, Test},
     verdict::{Accusation, Evidence},
 };
+use whitewater_plan::recorded::Recorded;
 use whitewater_search::{
     series::{Keep, Outcome, Proposal, Series},
     shrink::RECOVERY,
@@ -178,7 +178,7 @@ fn recorded(options: &ReplayOptions) -> Result<(RunSpec, Vec<PlannedFault>, Reco
     }
     let targets = Targets::from(options.targets);
     let (mut test, plan) = recorded.again(targets)?;
-    test.reproduce = format!("{} replay {}", plan::start_command(), quote(&recorded.folder));
+    test.reproduce = format!("{} replay {}", whitewater_plan::start_command(), quote(&recorded.folder));
     test.reproduce.extend(options.system.as_ref().map(|file| format!(" --system {}", quote(file))));
     if options.packed {
         test.reproduce.push_str(" --packed");

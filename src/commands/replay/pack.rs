@@ -1,7 +1,6 @@
 //! `--pack`: repeats a deterministic run, and gives it the files that the replay has read.
 
 use crate::{Failure, commands::carry_out::interruptible, interrupt::is_interrupted};
-use plan::recorded::Recorded;
 use reports::wrap::beside;
 use std::path::Path;
 use whitewater_engine::{
@@ -14,6 +13,7 @@ use whitewater_model::{
     test::{Packing, RunSpec, Test},
     words::count,
 };
+use whitewater_plan::recorded::Recorded;
 
 pub const NOT_DETERMINISTIC: &str =
     "only a run of `test --deterministic` can be packed, because no other run repeats exactly";
@@ -65,7 +65,7 @@ pub fn pack(recorded: &Recorded, holder: &Path) -> Result<(), Failure> {
         "packed {files} files with {megabytes} MB. Some may be private, so read this list before you share the run:\n  {}\n\
          to replay it without these files installed, run\n  {} replay {} --packed",
         from_here(&run.path().join(pack::LIST)).display(),
-        plan::start_command(),
+        whitewater_plan::start_command(),
         quote(from_here(run.path()))
     );
     Ok(())

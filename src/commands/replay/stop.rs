@@ -6,7 +6,6 @@ use crate::{
     exit::Exit,
     interrupt::is_interrupted,
 };
-use plan::recorded::Recorded;
 use reports::wrap::beside;
 use std::{
     fs::{self, DirBuilder},
@@ -23,6 +22,7 @@ use whitewater_model::{
     store::{RunDir, SOCKETS},
     test::{RunSpec, Test},
 };
+use whitewater_plan::recorded::Recorded;
 
 pub fn run((test, faults): (RunSpec, Vec<PlannedFault>), recorded: &Recorded, time: Span) -> Result<Exit, Failure> {
     if !test.deterministic {

@@ -9,7 +9,6 @@ use super::{
     print,
 };
 use crate::{Failure, cli::UpOptions, exit::Exit};
-use plan::{Options, TestOptions, system_file};
 use requests::Requests;
 pub use requests::{CONTROL, Reply};
 use std::{
@@ -38,6 +37,7 @@ use whitewater_model::{
     store::RunDir,
     test::{Equipment, NetworkKind, Test},
 };
+use whitewater_plan::{Options, TestOptions, system_file};
 
 /// Starts a cluster, and removes it when the user interrupts the program.
 pub fn run(options: &UpOptions) -> Result<Exit, Failure> {
@@ -66,7 +66,7 @@ pub fn run(options: &UpOptions) -> Result<Exit, Failure> {
 /// Returns a test whose cluster can have every fault that its system and this machine allow.
 fn test(options: &UpOptions) -> Result<(RunSpec, Arc<dyn System>), String> {
     let UpOptions { system, variant, binary, nodes, network, bug, out } = options.clone();
-    let test = plan::test(&Options::new(TestOptions {
+    let test = whitewater_plan::test(&Options::new(TestOptions {
         system,
         variant,
         binary,
@@ -117,7 +117,7 @@ async fn keep_up(
         eprintln!(
             "Type a fault, such as `kill leader 5s` or `partition halves`. `heal` ends all faults, and `status` shows the nodes.\n\
              In another terminal, write `{} inject --cluster {} kill leader 5s`. Ctrl-C removes everything.",
-            plan::start_command(),
+            whitewater_plan::start_command(),
             quote(folder)
         );
         let (faults, requested) = mpsc::unbounded_channel();

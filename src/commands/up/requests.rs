@@ -127,7 +127,7 @@ impl Requests {
     fn inject(&self, words: &str, replies: &Replies) -> Result<(), String> {
         let (id, test) = (self.next.fetch_add(1, Relaxed), self.cluster.test());
         let random = seed::derive(test.seed, &format!("inject/{id}"));
-        let planned = plan::fault_words::parse(words, random, test, self.cluster.system())?;
+        let planned = whitewater_plan::fault_words::parse(words, random, test, self.cluster.system())?;
         self.waiting().insert(id, replies.clone());
         self.faults.send(PlannedFault { id, ..planned }).map_err(|_| "the cluster is being removed".to_owned())
     }

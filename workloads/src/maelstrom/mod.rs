@@ -8,6 +8,7 @@ mod tests;
 
 use anomalies::Forbidding;
 use generators::{Constant, Logs, Registers, Transactions};
+use harness::released;
 use whitewater_engine::{
     client::{DataType, OperationKind},
     workload::Workload,
@@ -15,7 +16,7 @@ use whitewater_engine::{
 use whitewater_model::{
     checker::{Checker, Durability, WriteCycles, transactions::KeyType},
     generator::Generator,
-    test::RunSpec,
+    test::{RunSpec, Test},
 };
 
 /// The checkers of a workload, with the requests of Maelstrom.
@@ -26,11 +27,16 @@ pub struct AsMaelstrom {
 
 impl AsMaelstrom {
     /// Returns the workload as this test runs it.
-    pub fn if_asked(workload: Box<dyn Workload>, test: &RunSpec) -> Box<dyn Workload> {
+    pub fn adapt(workload: Box<dyn Workload>, test: &Test) -> Box<dyn Workload> {
         match test.maelstrom.as_ref().filter(|nodes| nodes.as_maelstrom) {
             Some(nodes) => Box::new(AsMaelstrom { workload, forbidden_anomalies: nodes.forbidden_anomalies.clone() }),
             None => workload,
         }
+    }
+
+    #[deprecated(note = "use `plan::registry::workload`")]
+    pub fn if_asked(workload: Box<dyn released::Workload>, test: &Test) -> Box<dyn released::Workload> {
+        released::released_workload(AsMaelstrom::adapt(Box::new(released::WorkloadAdapter(workload)), test))
     }
 
     /// Returns whether transactions end with final reads, which only the search for write cycles adds.

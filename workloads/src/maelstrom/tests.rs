@@ -22,7 +22,7 @@ fn test(forbidden: &[&str]) -> RunSpec {
 
 /// Returns the requests of four clients, and the number of the final ones.
 fn requests(workload: impl Workload + 'static) -> (Vec<Invocation>, usize) {
-    let mut generator = AsMaelstrom::if_asked(Box::new(workload), &test(&[])).generator(&test(&[]));
+    let mut generator = AsMaelstrom::adapt(Box::new(workload), &test(&[])).generator(&test(&[]));
     let next = |number| match generator.next(0, number % 4) {
         Next::Invoke(request) => request,
         _ => panic!("the generator has ended"),
@@ -82,8 +82,7 @@ fn judged(transactions: &Value, model: Model, forbidden: &[&str]) -> (Verdict, V
     });
     let record = Record { operations: pair(Vec::from_iter(events)).expect("a history"), ..Record::default() };
     let checker = Arc::new(Isolation { kind: KeyType::RwRegister, model, reconnects: true });
-    let workload =
-        AsMaelstrom::if_asked(Box::new(Promised { workload: Box::new(RwRegister), checker }), &test(forbidden));
+    let workload = AsMaelstrom::adapt(Box::new(Promised { workload: Box::new(RwRegister), checker }), &test(forbidden));
     let result = workload.checkers()[0].check(&record, Budget::default());
     (result.verdict, result.violations.into_iter().map(|it| it.property).collect())
 }

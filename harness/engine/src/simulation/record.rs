@@ -154,10 +154,15 @@ impl Record {
     ///
     /// # Errors
     /// If this program does not know one of the faults.
-    pub fn test(&self, place: &RunSpec) -> Result<(RunSpec, Vec<PlannedFault>), String> {
+    pub fn run_spec(&self, place: &Test) -> Result<(RunSpec, Vec<PlannedFault>), String> {
         let (test, faults) = self.job.open()?;
         let start_time = test.start_time.or(place.start_time);
         Ok((test.with(|base| Test { start_time, ..base.placed_as(place).with_paths_of(place) }), faults))
+    }
+
+    #[deprecated(note = "use `run_spec`")]
+    pub fn test(&self, place: &Test) -> Result<(Test, Vec<PlannedFault>), String> {
+        self.run_spec(place).map(|(test, faults)| (test.base, faults))
     }
 
     /// Returns the fingerprint that this run shares with an earlier one.

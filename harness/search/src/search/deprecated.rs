@@ -2,14 +2,12 @@
 #![allow(deprecated)]
 
 use super::{
-    Accepted, Coverage, Limits, Listener, Measurements, Moments, Observed, Search, Signature, Space, State, Trial,
-    Variants,
+    Coverage, Measurements, Moments, Observed, Signature, Space, State, Trial,
     draw::{Chance, Draw, PARTS_MIN, Timeline, between, pattern::Group},
     state,
 };
 use crate::{
     checker::Results,
-    exit::Failure,
     history::Fault,
     nemesis::{FaultKind, PlannedFault, Sighting, Wait},
     seed,
@@ -18,7 +16,7 @@ use crate::{
     test::{RunSpec, Test},
 };
 use rand::RngExt;
-use std::{path::PathBuf, time::Duration};
+use std::time::Duration;
 
 pub use crate::shrink::{
     cut::episode_at,
@@ -184,17 +182,5 @@ impl Space {
         let trial = draw.any()?;
         let is_bearable = trial.is_bearable;
         Ok((trial.proposal(), is_bearable))
-    }
-}
-
-impl<'a> Search<'a> {
-    pub fn new(
-        variants: &'a Variants,
-        accepted: Accepted,
-        stored: (State, PathBuf),
-        (time, jobs): (Duration, Option<usize>),
-        listener: &'a dyn Listener,
-    ) -> Result<Search<'a>, Failure> {
-        Search::with_limits(variants, accepted, stored, Limits { time, trials: None, jobs }, listener)
     }
 }

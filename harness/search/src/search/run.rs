@@ -75,7 +75,7 @@ impl<'a> Search<'a> {
     ///
     /// # Errors
     /// If another search works there.
-    pub fn with_limits(
+    pub fn new(
         variants: &'a Variants,
         accepted: Accepted,
         (state, folder): (State, PathBuf),

@@ -13,7 +13,7 @@ use crate::{
     system::{NodePart, Profile, System, tests_clients},
     test::{Equipment, NetworkKind, RunSpec, Test},
 };
-use std::{fs::OpenOptions, path::PathBuf, sync::Arc, time::Duration};
+use std::{fs::OpenOptions, path::PathBuf, rc::Rc, sync::Arc, time::Duration};
 
 /// A simulation lasts for so many failovers, and a real trial so many times as long as the start and the end of its cluster.
 const LENGTH_FACTOR: u32 = 8;
@@ -24,10 +24,11 @@ const ELECTIONS_MAX: u64 = 1000;
 const OWN_RULES: [&str; 7] =
     ["role", "process", "nemesis_interval", "nemesis_duration", "nemesis_intensity", "upgrade_to", "leave_broken"];
 
+#[derive(Clone)]
 pub struct Space {
     /// A hash of the settings. A resumed search keeps the state of its sources only if that is the same.
     pub(super) id: u64,
-    pub(super) planner: Box<dyn Planner>,
+    pub(super) planner: Rc<dyn Planner>,
     /// The test with default settings.
     pub usual: RunSpec,
     pub system: Arc<dyn System>,
@@ -66,7 +67,7 @@ impl Space {
         if settings != RunSpec::new(settings.base.clone()) {
             id = seed::derive(id, &format!("{settings:?}"));
         }
-        Ok(Space { id, profile: system.profile(&usual), planner, usual, system, workloads, kinds })
+        Ok(Space { id, profile: system.profile(&usual), planner: planner.into(), usual, system, workloads, kinds })
     }
 
     pub(super) fn is_free(&self, setting: &str) -> bool {

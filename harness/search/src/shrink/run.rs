@@ -27,6 +27,7 @@ const BUDGET: Duration = Duration::from_secs(120);
 const PAUSES_SHARE: f64 = 0.8;
 
 /// The shrinking of a recorded run.
+#[derive(Clone)]
 pub struct Shrinking {
     /// The settings that all trials share.
     pub test: RunSpec,

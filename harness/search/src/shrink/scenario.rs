@@ -8,7 +8,7 @@ use super::{
 use crate::{
     nemesis::{PlannedFault, Wait, earliest},
     span::Span,
-    test::{RunSpec, Test},
+    test::Test,
 };
 use std::{collections::BTreeMap, fmt, time::Duration};
 
@@ -57,15 +57,15 @@ impl fmt::Display for Scenario {
 
 impl Scenario {
     /// Returns its test, with all other settings from `template`.
-    pub fn test(&self, template: &RunSpec) -> RunSpec {
-        template.with(|base| Test {
+    pub fn test(&self, template: &Test) -> Test {
+        Test {
             nemesis: PlannedFault::families(&self.faults),
             nodes: self.nodes,
             concurrency: self.clients,
             rate: self.rate,
             time_limit_ms: self.time_limit_ns.div_ceil(1_000_000),
-            ..base
-        })
+            ..template.clone()
+        }
     }
 
     /// Returns the scenario with only those faults for whose positions `is_kept` returns true. They are numbered anew.

@@ -56,7 +56,7 @@ impl TrialRunner for Trials {
     fn try_out(&mut self, scenario: &Scenario, count: usize) -> Result<Batch, Failure> {
         let (start, count, mut trials) = (Instant::now(), count.min(self.series.jobs.unwrap_or(1)), Vec::new());
         let propose = |_| {
-            let mut test = scenario.test(&self.test);
+            let mut test = self.test.with(|base| scenario.test(&base));
             // With the first seed, a simulation begins like the recorded one. Its second use would only repeat a trial.
             if test.deterministic {
                 let others = if self.tried.contains(scenario) { self.tried.len() } else { 0 };

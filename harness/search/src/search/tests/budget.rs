@@ -88,8 +88,7 @@ impl Scene {
         );
         let state = (stored.state(), stored.path().to_owned());
         let user = User(|| false);
-        let mut search =
-            Search::with_limits(&variants, Accepted::default(), state, one_job(self.budget), &user).unwrap();
+        let mut search = Search::new(&variants, Accepted::default(), state, one_job(self.budget), &user).unwrap();
         search.sources.extend(self.source.map(str::to_owned));
         search.list_choices();
         let mut timed = Timed { search, scene: self, trials: Vec::new() };
@@ -201,7 +200,7 @@ fn a_trial_that_costs_far_more_than_expected_is_cut_short() {
     );
     let user = User(|| false);
     let state = (stored.state(), stored.path().to_owned());
-    let mut search = Search::with_limits(&variants, Accepted::default(), state, one_job(8 * MINUTE), &user).unwrap();
+    let mut search = Search::new(&variants, Accepted::default(), state, one_job(8 * MINUTE), &user).unwrap();
     let trial = search.propose().unwrap().unwrap();
     assert_eq!(search.cpu_limit(&trial), Some(MINUTE));
     search.running.clear();

@@ -240,7 +240,7 @@ impl Stored {
         let stored = (self.state(), self.path().to_owned());
         let limits = one_job(Duration::from_secs(3600));
         let user = User(|| false);
-        let mut search = Search::with_limits(&variants, accepted(known).unwrap(), stored, limits, &user).unwrap();
+        let mut search = Search::new(&variants, accepted(known).unwrap(), stored, limits, &user).unwrap();
         search.take_up().unwrap();
         act(&mut search);
         search.save().unwrap();

@@ -60,7 +60,7 @@ fn search(budget: Duration, trials: u64, system: fn(&RunSpec) -> Made) -> Result
     let cluster = Cluster::new(system);
     let user = User(|| cluster.1.load(Relaxed) >= trials);
     let state = (State::new("raft".to_owned(), 1), stored.path().to_owned());
-    let mut search = Search::with_limits(&variants, Accepted::default(), state, one_job(budget), &user)?;
+    let mut search = Search::new(&variants, Accepted::default(), state, one_job(budget), &user)?;
     search.run(&mut cluster.clone().series())?;
     search.result().map(|_| (stored, planned.get()))
 }

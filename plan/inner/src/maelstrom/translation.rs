@@ -31,7 +31,7 @@ impl NodeTestOptions {
     ///
     /// # Errors
     /// If an option is invalid. The error is a sentence that names it.
-    pub fn plan(&self, seed: Option<u64>) -> Result<(RunSpec, Vec<PlannedFault>), String> {
+    pub fn run_spec(&self, seed: Option<u64>) -> Result<(RunSpec, Vec<PlannedFault>), String> {
         let settings = self.settings()?;
         let nodes =
             if settings.names.is_empty() { self.node_count.map_or(0, usize::from) } else { settings.names.len() };

@@ -16,6 +16,7 @@ use whitewater_model::{
 };
 
 /// A run, as read from its folder.
+#[derive(Clone)]
 pub struct Recorded {
     /// The folder of the run, as an absolute path without symbolic links.
     pub folder: PathBuf,

@@ -51,7 +51,7 @@ impl Recipe {
     ///
     /// # Errors
     /// If the recipe is invalid. The error is a sentence that describes the problem.
-    pub fn plan(&self, has_bug: bool, seed: u64, out: &Path) -> Result<(RunSpec, Vec<PlannedFault>), String> {
+    pub fn run_spec(&self, has_bug: bool, seed: u64, out: &Path) -> Result<(RunSpec, Vec<PlannedFault>), String> {
         let mut options = self.test_options()?;
         options.seed = Some(seed);
         options.out = Some(out.to_owned());
@@ -130,11 +130,11 @@ mod tests {
         let bugs = registry::bugs();
         for recipe in recipes() {
             assert!(bugs.find("bug", &recipe.bug).is_ok(), "{}", recipe.bug);
-            let (test, faults) = recipe.plan(true, 1, Path::new("runs")).expect("a plan");
+            let (test, faults) = recipe.run_spec(true, 1, Path::new("runs")).expect("a plan");
             assert_eq!(test.bugs, [recipe.bug.as_str()]);
             assert!(!recipe.nemesis().is_empty() && (!faults.is_empty() || recipe.nemesis() == registry::NONE));
             assert_eq!(test.workload, recipe.workload());
-            assert!(recipe.plan(false, 1, Path::new("runs")).expect("a plan").0.bugs.is_empty());
+            assert!(recipe.run_spec(false, 1, Path::new("runs")).expect("a plan").0.bugs.is_empty());
         }
     }
 
@@ -144,15 +144,19 @@ mod tests {
         let text = "bug = \"vote-twice\"\noptions = \"--time-limit 2s\"\n\
                     [[faults]]\nnemesis = \"kill\"\ntarget = \"leader\"\nstart = \"1s\"\nduration = 0.5\n";
         let recipe: Recipe = toml::from_str(text).expect("a recipe");
-        let (test, faults) = recipe.plan(true, 1, folder.path()).expect("a plan");
+        let (test, faults) = recipe.run_spec(true, 1, folder.path()).expect("a plan");
         assert_eq!((test.nemesis.clone(), faults.len()), (vec!["kill".to_owned()], 1));
         recipe.save_schedule(folder.path()).expect("a file");
         let file = folder.path().join("vote-twice.toml");
         assert!(test.reproduce.contains(&format!("--schedule {}", file.display())), "{}", test.reproduce);
         let options =
             Recipe { options: format!("{} --schedule {}", recipe.options, file.display()), faults: vec![], ..recipe };
-        assert_eq!(options.plan(true, 1, folder.path()).expect("a plan").1, faults, "and the file has the same faults");
+        assert_eq!(
+            options.run_spec(true, 1, folder.path()).expect("a plan").1,
+            faults,
+            "and the file has the same faults"
+        );
         let wrong = Recipe { options: "--nemesys kill".to_owned(), ..options };
-        assert!(wrong.plan(true, 1, folder.path()).expect_err("it is wrong").contains("--nemesys"));
+        assert!(wrong.run_spec(true, 1, folder.path()).expect_err("it is wrong").contains("--nemesys"));
     }
 }

@@ -46,7 +46,7 @@ impl Runs {
     ///
     /// # Errors
     /// If a test cannot be run.
-    pub fn measure(&self, series: &mut Series, bugs: &[String], workloads: &[String]) -> Result<Vec<Row>, Failure> {
+    pub fn rows(&self, series: &mut Series, bugs: &[String], workloads: &[String]) -> Result<Vec<Row>, Failure> {
         let mut all = recipes();
         all.retain(|recipe| {
             bugs.contains(&recipe.bug) && (workloads.is_empty() || workloads.contains(&recipe.workload()))
@@ -62,7 +62,7 @@ impl Runs {
             recipe.save_schedule(&self.out).map_err(Failure::trouble)?;
             let plans = |label: &str, has_bug| {
                 let seeds = (0..u64::from(self.times)).map(|number| self.seed.wrapping_add(number));
-                seeds.map(|seed| Ok(Proposal::new(label, recipe.plan(has_bug, seed, &self.out)?))).collect()
+                seeds.map(|seed| Ok(Proposal::new(label, recipe.run_spec(has_bug, seed, &self.out)?))).collect()
             };
             let mut run = |keep, plans| self.run_recipe(series, &recipe, keep, plans);
             let with_bug = run(Keep::FirstFinding, plans(&recipe.bug, true))?;

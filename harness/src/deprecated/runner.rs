@@ -1,0 +1,32 @@
+//! Single steps of a run, with the released types.
+
+use super::cluster::Cluster;
+use crate::released::{System, SystemAdapter, Workload, WorkloadAdapter, released_workload};
+use std::{sync::Arc, time::Duration};
+use whitewater_engine::{
+    client::{DataType, Endpoint, OperationKind},
+    runner::{self, NotUp},
+};
+
+pub async fn await_cluster(cluster: &Cluster, data: DataType) -> Result<(), NotUp> {
+    runner::await_cluster(&cluster.inner, OperationKind::Data(data)).await
+}
+
+pub fn offered(workload: Box<dyn Workload>, system: &dyn System) -> Result<Box<dyn Workload>, String> {
+    runner::offered(Box::new(WorkloadAdapter(workload)), &SystemAdapter::new(system)).map(released_workload)
+}
+
+pub async fn wait_for_service(
+    system: &dyn System,
+    data: DataType,
+    nodes: &Arc<[Endpoint]>,
+    homes: usize,
+    timeout: Duration,
+    limit: Duration,
+) -> Result<Duration, String> {
+    runner::wait_for_service(&SystemAdapter::new(system), OperationKind::Data(data), nodes, homes, timeout, limit).await
+}
+
+pub fn with_long_values(workload: Box<dyn Workload>, most: Option<u64>) -> Result<Box<dyn Workload>, String> {
+    runner::with_long_values(Box::new(WorkloadAdapter(workload)), most).map(released_workload)
+}
