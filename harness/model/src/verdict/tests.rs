@@ -153,3 +153,19 @@ fn two_exit_codes_of_a_command_are_two_bugs_even_with_one_last_line() {
     earlier.origin.status = None;
     assert!(earlier.is_same_bug(&failed("3")));
 }
+
+#[test]
+fn the_stored_names_of_situations_keep_their_meaning() {
+    use crate::checker::SituationKind::{self, *};
+    for (name, kind) in [
+        ("leader changed", LeaderChange),
+        ("leader changed under a fault", LeaderChangeUnderFault),
+        ("data survived a fault", Survival),
+        ("read served under kill", Served { function: "read", nemesis: "kill" }),
+        ("operation across the edge of a kill", AcrossFault { nemesis: "kill" }),
+        ("assertion `all served under load` (always)", Assertion { message: "all served under load", kind: "always" }),
+        ("command `finally_a`", Command("finally_a")),
+    ] {
+        assert_eq!((SituationKind::named(name), kind.name().as_str()), (kind, name));
+    }
+}

@@ -26,7 +26,8 @@ pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
     inject: |context, planned, fault| Box::pin(inject(context, planned, fault)),
 }]);
 
-/// The name of the evidence, after that of a node, for the time from its restart to its answer.
+/// The name of the evidence, after that of a node, for the time from its restart to its answer. Results store it, so it
+/// must not change.
 pub const ANSWERING_AFTER: &str = "answering after ms";
 
 /// How long to wait for an answer before checking whether another fault has hit the node.
