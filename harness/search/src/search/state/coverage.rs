@@ -21,7 +21,8 @@ pub struct Coverage {
     /// The situations that the results of a run count, each with the time of the search at which it was first seen, in
     /// seconds; `None` if it never was.
     pub situations: BTreeMap<String, Option<f64>>,
-    /// The same for each pair of kinds whose second fault began while the first one was in force.
+    /// The same for each pair of kinds whose second fault began while the first one was in force. Stored searches
+    /// have names such as `kill during pause`, which must not change.
     pub overlaps: BTreeMap<String, f64>,
     #[serde(default)]
     pub moments: Moments,

@@ -105,7 +105,7 @@ impl Seen<'_> {
         format!("{leads} {:?}", BTreeSet::from_iter(faults))
     }
 
-    /// Returns the name of the context of a sighting.
+    /// Returns the name of the context of a sighting. Stored searches count by these names, so they must not change.
     fn context(&self, Sighting { time, node, leads, .. }: &Sighting) -> String {
         let rank =
             |(_, fault): &(_, &Fault)| (fault.nodes_down.contains(node), fault.nodes.contains(node), fault.started);

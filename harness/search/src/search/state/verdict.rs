@@ -2,11 +2,11 @@
 
 use super::{Finding, Gap, State, Undecided, coverage::nemesis_of};
 use crate::{
-    checker::assertions,
+    checker::{SituationKind, assertions},
     exit::Exit,
     nemesis::{AtCall, FAMILIES},
     search::variants::whole_seconds,
-    test::{CommandKind, Commands},
+    test::CommandKind,
     verdict::Reason,
     words::plural,
 };
@@ -185,5 +185,5 @@ impl State {
 }
 
 fn command_of(situation: &str) -> Option<&str> {
-    situation.strip_prefix(Commands::SITUATION)?.strip_suffix('`')
+    if let SituationKind::Command(name) = SituationKind::named(situation) { Some(name) } else { None }
 }

@@ -49,9 +49,14 @@ struct Rank {
 }
 
 impl Order {
-    /// Adds a point, and returns its name.
+    /// Adds a point, and returns its name. A point of a resumed search keeps its stored name.
     pub fn add(&mut self, point: Point, calls: u64) -> String {
-        let name = format!("{point} {}", point.context());
+        let mut name = format!("{point} {}", point.context());
+        if !self.0.contains_key(&name)
+            && let Some((stored, _)) = self.0.iter().find(|(_, it)| it.point == point)
+        {
+            name.clone_from(stored);
+        }
         let target =
             self.0.entry(name.clone()).or_insert(Target { point, begun: BTreeMap::new(), calls, is_preferred: false });
         target.calls = calls.max(target.calls);
