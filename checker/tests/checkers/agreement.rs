@@ -1,5 +1,6 @@
 //! Counts how a checker's verdicts on random histories agree with brute force.
 
+use crate::scaled;
 use std::fmt;
 use whitewater_checker::{CheckResult, Verdict, history::Operation};
 
@@ -15,7 +16,8 @@ pub struct Tally {
 impl Tally {
     /// Wants this many histories of both sorts, or as many as `BRUTE_FORCE_HISTORIES` says.
     pub fn new(usually: usize) -> Tally {
-        let wanted = std::env::var("BRUTE_FORCE_HISTORIES").map_or(usually, |text| text.parse().expect("a number"));
+        let wanted =
+            std::env::var("BRUTE_FORCE_HISTORIES").map_or(scaled(usually), |text| text.parse().expect("a number"));
         Tally { wanted, judged: [0; 2], unknown: [0; 2], searched: 0 }
     }
 

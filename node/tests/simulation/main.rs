@@ -30,8 +30,10 @@ fn simulate(seed: u64, plan: &Plan, steps: u64) -> Check {
     world.recover()
 }
 
-/// Returns the seeds to run. `WHITEWATER_SIMULATION_SEEDS` selects others than the usual ones: `1000`, or `1000..5000`.
-fn seeds(usual: u64) -> std::ops::Range<u64> {
+/// Returns an eighth of the seeds, unless `WHITEWATER_ALL_CASES` is set. `WHITEWATER_SIMULATION_SEEDS` selects others:
+/// `1000`, or `1000..5000`.
+fn seeds(all: u64) -> std::ops::Range<u64> {
+    let usual = if std::env::var_os("WHITEWATER_ALL_CASES").is_some() { all } else { all.div_ceil(8) };
     let Ok(wanted) = std::env::var("WHITEWATER_SIMULATION_SEEDS") else { return 0..usual };
     let (from, to) = wanted.split_once("..").unwrap_or(("0", &wanted));
     from.parse().expect("a seed")..to.parse().expect("a seed")

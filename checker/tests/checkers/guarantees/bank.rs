@@ -1,4 +1,5 @@
 use super::{check, operation, shown};
+use crate::scaled;
 use rand::RngExt;
 use serde_json::{Value, json};
 use whitewater_checker::{
@@ -67,7 +68,7 @@ fn bounds(operations: &[Operation], call: u64, ret: u64) -> (i64, i64) {
 #[test]
 fn a_balance_is_accused_exactly_beyond_what_any_choice_of_transfers_makes() {
     let bank = Bank { total: Some(10), may_overdraw: true };
-    for seed in 0..2_000 {
+    for seed in 0..scaled(2_000) {
         let (mut operations, balance) = history(seed);
         let result = check(&bank, operations.clone());
         assert_eq!(result.verdict, Verdict::Valid, "seed {seed}: {}", result.summary);

@@ -1,4 +1,5 @@
 use super::{check, operation, random, shown};
+use crate::scaled;
 use serde_json::{Value, json};
 use std::sync::Arc;
 use whitewater_checker::{
@@ -25,7 +26,7 @@ fn is_broken(operations: &[Operation]) -> bool {
 #[test]
 fn the_checker_agrees_with_trying_every_order_of_the_writes() {
     let mut broken = 0;
-    for seed in 0..20_000 {
+    for seed in 0..scaled(20_000) {
         let operations = random::history(seed);
         let expected = is_broken(&operations);
         broken += u32::from(expected);
@@ -38,7 +39,7 @@ fn the_checker_agrees_with_trying_every_order_of_the_writes() {
             assert!(operations.len() == 2 && operations[0].process == operations[1].process, "{violation:?}");
         }
     }
-    assert!((2_000..18_000).contains(&broken), "{broken} of 20,000 are broken");
+    assert!((scaled(2_000)..scaled(18_000)).contains(&broken), "{broken} are broken");
 }
 
 fn read(process: u64, value: Value, at: u64) -> Operation {

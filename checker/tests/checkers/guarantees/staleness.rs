@@ -1,4 +1,5 @@
 use super::{check, operation, random};
+use crate::scaled;
 use serde_json::{Value, json};
 use whitewater_checker::{
     Staleness, Verdict,
@@ -23,7 +24,7 @@ fn stale(operations: &[Operation], read: &Operation) -> Option<(u64, u64)> {
 #[test]
 fn the_measure_agrees_with_trying_every_order_of_the_writes() {
     let mut any = 0;
-    for seed in 0..20_000 {
+    for seed in 0..scaled(20_000) {
         let operations = random::history(seed);
         let reads = operations.iter().filter(|operation| operation.f == "read");
         let stale: Vec<(u64, u64)> = reads.filter_map(|read| stale(&operations, read)).collect();
@@ -35,7 +36,7 @@ fn the_measure_agrees_with_trying_every_order_of_the_writes() {
         let versions = stale.iter().map(|(_, versions)| *versions).max().unwrap_or_default();
         assert_eq!(counted, [stale.len() as u64, by, versions], "seed {seed}: {}\n{operations:?}", result.summary);
     }
-    assert!(any > 2_000, "only {any} of 20,000 have stale reads");
+    assert!(any > scaled(2_000), "only {any} have stale reads");
 }
 
 #[test]

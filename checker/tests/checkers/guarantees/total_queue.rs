@@ -1,4 +1,5 @@
 use super::{check, operation, shown};
+use crate::scaled;
 use rand::RngExt;
 use serde_json::{Value, json};
 use whitewater_checker::{
@@ -94,7 +95,7 @@ fn is_kept(operations: &[Operation]) -> bool {
 #[test]
 fn a_queue_is_accused_exactly_if_nothing_explains_what_is_missing_or_came_out() {
     let mut counts = [0; 3];
-    for seed in 0..20_000 {
+    for seed in 0..scaled(20_000) {
         let operations = history(seed);
         let verdict = judged(&operations);
         counts[verdict as usize] += 1;
@@ -102,7 +103,7 @@ fn a_queue_is_accused_exactly_if_nothing_explains_what_is_missing_or_came_out() 
         assert_eq!(result.verdict, verdict, "seed {seed}: {}\n{operations:#?}", result.summary);
         assert_eq!(result.counts["lost"] + result.counts["unexpected"] > 0, verdict == Verdict::Invalid);
     }
-    assert!(counts.iter().all(|count| *count > 500), "{counts:?}");
+    assert!(counts.iter().all(|count| *count > scaled(500)), "{counts:?}");
 }
 
 #[test]

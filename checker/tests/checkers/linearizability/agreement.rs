@@ -4,6 +4,7 @@ use super::{
     oracle::{Deed, Fact, fact, orderable, without_phantoms},
     random::{Random, Shape, mismatch, play, shape},
 };
+use crate::scaled;
 use serde_json::Value;
 use std::collections::BTreeSet;
 use whitewater_checker::{
@@ -123,8 +124,8 @@ fn check_core(seed: u64, facts: &[Fact], violation: &Violation, shape: Shape, ta
 #[test]
 fn agrees_with_brute_force() {
     let mut tally = Tally::default();
-    (0..30_000).for_each(|seed| compare(seed, 7, &mut tally));
-    (1_000_000..1_004_000).for_each(|seed| compare(seed, 11, &mut tally));
+    (0..scaled(30_000)).for_each(|seed| compare(seed, 7, &mut tally));
+    (1_000_000..1_000_000 + scaled(4_000)).for_each(|seed| compare(seed, 11, &mut tally));
     assert!(tally.violated > tally.histories / 20, "too few violations to mean anything: {tally:?}");
     assert!(tally.not_minimal * 20 < tally.violated, "{tally:?}");
     println!("{tally:?}");
@@ -133,17 +134,16 @@ fn agrees_with_brute_force() {
 #[test]
 fn agrees_with_brute_force_on_failed_comparisons() {
     let mut tally = Tally { has_mismatches: true, ..Tally::default() };
-    (0..30_000).for_each(|seed| compare(seed, 8, &mut tally));
-    (1_000_000..1_006_000).for_each(|seed| compare(seed, 12, &mut tally));
+    (0..scaled(30_000)).for_each(|seed| compare(seed, 8, &mut tally));
+    (1_000_000..1_000_000 + scaled(6_000)).for_each(|seed| compare(seed, 12, &mut tally));
     assert!(tally.mismatched > tally.histories / 50, "too few violations to mean anything: {tally:?}");
     println!("{tally:?}");
 }
 
-/// Run with `CHECKER_HISTORIES=1000000 cargo test --release -- --ignored agrees_at_length --nocapture`.
 #[test]
 #[ignore = "takes minutes"]
 fn agrees_at_length() {
-    let histories = std::env::var("CHECKER_HISTORIES").ok().and_then(|n| n.parse().ok()).unwrap_or(1_000_000);
+    let histories = crate::histories_at_length();
     let mut tally = Tally::default();
     for seed in 0..histories {
         tally.has_mismatches = seed % 2 == 1;

@@ -2,6 +2,7 @@
 
 use super::oracle::{Deed, Fact, fact, orderable};
 use super::random::{Random, play, shape};
+use crate::scaled;
 use serde_json::Value;
 use whitewater_checker::Budget;
 use whitewater_checker::linearizability::{Answer, Checkable, Core, Decision, Proof, Wanted, decide, prove};
@@ -26,7 +27,7 @@ fn core(members: Vec<usize>) -> Core {
 #[test]
 fn an_accusation_holds_exactly_if_nothing_the_others_did_makes_an_order() {
     let mut held = 0;
-    for seed in 0..20_000 {
+    for seed in 0..scaled(20_000) {
         let (register, entries, facts) = history(seed << 8, 9);
         let mut random = Random(!seed);
         let members: Vec<usize> = (0..entries.len()).filter(|_| random.chance(70)).collect();
@@ -43,10 +44,11 @@ fn an_accusation_holds_exactly_if_nothing_the_others_did_makes_an_order() {
         );
         held += u32::from(expected == Proof::Holds);
     }
-    assert!(held > 1_000, "too few to mean anything: {held}");
+    assert!(held > scaled(1_000), "too few to mean anything: {held}");
 }
 
 #[test]
+#[ignore = "needs a minute"]
 fn what_cannot_be_tried_in_every_order_is_said_to_be_too_much() {
     let mut register = CasRegister::new(&Value::Null);
     // Thirty concurrent writes, and then two reads that contradict each other. Proving this would take too many orders.
@@ -117,7 +119,7 @@ impl Checkable for Liar {
 #[test]
 fn an_engine_that_is_wrong_gives_no_verdict() {
     let (mut caught, mut excused) = ([0; 2], 0);
-    for seed in 0..20_000u64 {
+    for seed in 0..scaled(20_000u64) {
         let (register, entries, facts) = history((seed << 8) + 1, 8);
         let is_orderable = orderable(&facts);
         let mut random = Random(seed);
@@ -150,5 +152,8 @@ fn an_engine_that_is_wrong_gives_no_verdict() {
             }
         }
     }
-    assert!(caught.iter().all(|count| *count > 1_000) && excused > 100, "too few: {caught:?}, {excused}");
+    assert!(
+        caught.iter().all(|count| *count > scaled(1_000)) && excused > scaled(100),
+        "too few: {caught:?}, {excused}"
+    );
 }

@@ -2,6 +2,7 @@
 
 use super::objects::{Simulation, orderable};
 use super::random::{Random, operation};
+use crate::scaled;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use whitewater_checker::history::{Operation, Outcome};
@@ -36,7 +37,7 @@ fn exchange_two_answers(random: &mut Random, operations: &mut [Operation]) {
 #[test]
 fn nobody_is_accused_who_has_an_order() {
     let (mut accused, mut violated) = (BTreeMap::<String, u64>::new(), 0);
-    for seed in 0..20_000 {
+    for seed in 0..scaled(20_000) {
         let mut random = Random(seed << 20);
         let (mut operations, _) = Simulation::history(&mut random, ObjectKind::Queue, [6, 8, 10][(seed % 3) as usize]);
         if random.chance(30) {
@@ -54,7 +55,10 @@ fn nobody_is_accused_who_has_an_order() {
     }
     println!("of {violated}: {accused:?}");
     let names = ["Duplicated Element", "First In First Out", "Lost Element", "Unexpected Element"];
-    assert!(accused.keys().eq(names) && accused.values().all(|&count| count > 50), "of {violated}: {accused:?}");
+    assert!(
+        accused.keys().eq(names) && accused.values().all(|&count| count > scaled(50)),
+        "of {violated}: {accused:?}"
+    );
 }
 
 #[test]

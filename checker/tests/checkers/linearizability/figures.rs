@@ -1,6 +1,7 @@
 //! Measures how long the checker takes.
 
 use super::random::{Random, Shape, play};
+use crate::size_of_figure;
 use serde_json::json;
 use std::sync::Arc;
 use whitewater_checker::history::Outcome;
@@ -20,9 +21,10 @@ fn figures() {
         ("1 key × 2,000, 10 clients, 5 values, 20 % unknown", 10, 1, 2_000, 20, false),
         ("1 key × 2,000, 30 clients, 5 values, 5 % unknown", 30, 1, 2_000, 5, false),
     ] {
+        let each = size_of_figure(each);
         for corrupt in [false, true] {
             let mut operations = Vec::new();
-            for key in 0..keys {
+            for key in 0..size_of_figure(keys) as u64 {
                 let shape = Shape { operations: each, processes, values: 5, unknown, unique, found: 100, corrupt };
                 let mut part = play(&mut Random(key), shape);
                 for operation in &mut part {

@@ -2,6 +2,7 @@
 
 use super::objects::{Simulation, corrupt, orderable, orderable_but_for};
 use super::random::Random;
+use crate::{scaled, size_of_figure};
 use serde_json::{Value, json};
 use whitewater_checker::history::Operation;
 use whitewater_checker::linearizability::{Answer, Checkable, Found, KeyVerdict, certify, search};
@@ -110,7 +111,7 @@ fn compare_all(seed: u64, operations_max: u64, tallies: &mut [Tally; 5]) {
 #[test]
 fn agree_with_the_search_and_with_brute_force() {
     let mut tallies = <[Tally; 5]>::default();
-    for seed in 0..6_000 {
+    for seed in 0..scaled(6_000) {
         compare_all(seed << 20, [6, 8, 11][(seed % 3) as usize], &mut tallies);
     }
     println!("{tallies:?}");
@@ -124,7 +125,7 @@ fn agree_with_the_search_and_with_brute_force() {
 #[test]
 fn texts_and_several_registers_agree_with_brute_force() {
     let (mut texts, mut registers) = (Tally::default(), Tally::default());
-    for seed in 0..12_000 {
+    for seed in 0..scaled(12_000) {
         let operations_max = [6, 8, 10][(seed % 3) as usize];
         compare::<Text>(ObjectKind::Kv, seed << 20, operations_max, &mut texts);
         compare::<MultiRegister>(ObjectKind::MultiRegister, seed << 20, operations_max, &mut registers);
@@ -135,11 +136,10 @@ fn texts_and_several_registers_agree_with_brute_force() {
     }
 }
 
-/// Run with `CHECKER_HISTORIES=1000000 cargo test --release -- --ignored monitors::agree_at_length --nocapture`.
 #[test]
 #[ignore = "takes minutes"]
 fn agree_at_length() {
-    let histories = std::env::var("CHECKER_HISTORIES").ok().and_then(|n| n.parse().ok()).unwrap_or(1_000_000u64);
+    let histories = crate::histories_at_length();
     let (mut tallies, mut texts, mut registers) = (<[Tally; 5]>::default(), Tally::default(), Tally::default());
     for seed in 0..histories / 5 {
         let operations_max = [6, 8, 10, 13][(seed % 4) as usize];
@@ -163,7 +163,7 @@ fn figures() {
 }
 
 fn measure<O: Checkable>(kind: ObjectKind, operations: usize) {
-    let operations = Simulation::correct(&mut Random(1), kind, operations, 4, 8);
+    let operations = Simulation::correct(&mut Random(1), kind, size_of_figure(operations), 4, 8);
     let mut object = O::new(&Value::Null).expect("an empty object");
     let entries: Vec<_> =
         operations.iter().filter_map(|operation| object.entry(operation).expect("an operation")).collect();
@@ -181,6 +181,7 @@ fn measure<O: Checkable>(kind: ObjectKind, operations: usize) {
 #[ignore = "prints figures"]
 fn queues_of_unknown_outcome() {
     for (unknown, count) in [(1, 1_000), (5, 1_000), (1, 10_000), (5, 10_000)] {
+        let count = size_of_figure(count);
         for is_corrupt in [false, true] {
             let (mut tally, mut slowest) = ([0; 3], std::time::Duration::ZERO);
             for seed in 0..20 {

@@ -1,5 +1,6 @@
 //! A model of the caller's own, compared with a search through all orders.
 
+use crate::scaled;
 use rand::RngExt;
 use std::time::Duration;
 use whitewater_checker::{Budget, Call, Specification, Verdict, check, judge::is_judged, seed::rng};
@@ -84,7 +85,7 @@ fn has_order(stack: &[u8], left: &History) -> bool {
 #[test]
 fn verdicts_agree_with_a_search_through_all_orders() {
     let mut invalid = 0;
-    for seed in 0..3000 {
+    for seed in 0..scaled(3000) {
         let mut calls = history(seed, 2 + seed % 7, 0.2);
         if let Some((_, output)) = &mut calls[seed as usize % 2].answer {
             *output = Some((seed % 4) as u8).filter(|element| *element > 0);
@@ -98,7 +99,7 @@ fn verdicts_agree_with_a_search_through_all_orders() {
         }
         invalid += u32::from(expected == Verdict::Invalid);
     }
-    assert!((500..2500).contains(&invalid), "{invalid} histories were invalid");
+    assert!((scaled(500)..scaled(2500)).contains(&invalid), "{invalid} histories were invalid");
 }
 
 #[test]

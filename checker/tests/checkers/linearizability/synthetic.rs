@@ -1,5 +1,6 @@
 //! Checks that generated histories have the verdict that they were generated for.
 
+use crate::scaled;
 use whitewater_checker::history::{Operation, Outcome, pair};
 use whitewater_checker::synthetic::{Injection, Recipe, Synthetic};
 use whitewater_checker::{Budget, Checker, Linearizability, Record, Verdict};
@@ -44,14 +45,16 @@ fn what_is_injected_is_found() {
 }
 
 /// Long histories of one key with many failed comparisons that do not say what they found.
-fn long_histories() -> impl Iterator<Item = (Recipe, Vec<Operation>)> {
+fn long_histories(operations: u64) -> impl Iterator<Item = (Recipe, Vec<Operation>)> {
     let shapes = [3, 10, 30].into_iter().flat_map(|clients| [0.0, 0.02, 0.3].map(|unknown| (clients, unknown)));
-    shapes.flat_map(|shape| [(shape, None), (shape, Some(5))]).zip(0..).map(|(((clients, unknown), values), seed)| {
-        let (operations, keys, reads, cas, found, injection) = (10_000, 1, 0.3, 0.5, false, None);
-        let recipe = Recipe { operations, keys, clients, unknown, reads, cas, values, found, injection, seed };
-        let events = Synthetic::new(recipe.clone()).map(|step| step.event());
-        (recipe, pair(events).expect("a record in order"))
-    })
+    shapes.flat_map(|shape| [(shape, None), (shape, Some(5))]).zip(0..).map(
+        move |(((clients, unknown), values), seed)| {
+            let (keys, reads, cas, found, injection) = (1, 0.3, 0.5, false, None);
+            let recipe = Recipe { operations, keys, clients, unknown, reads, cas, values, found, injection, seed };
+            let events = Synthetic::new(recipe.clone()).map(|step| step.event());
+            (recipe, pair(events).expect("a record in order"))
+        },
+    )
 }
 
 #[track_caller]
@@ -63,13 +66,14 @@ fn is_decided_soon(recipe: &Recipe, operations: Vec<Operation>, verdict: Verdict
 
 #[test]
 fn many_failed_comparisons_and_unknown_outcomes_need_few_steps() {
-    long_histories().for_each(|(recipe, operations)| is_decided_soon(&recipe, operations, Verdict::Valid));
+    long_histories(scaled(10_000))
+        .for_each(|(recipe, operations)| is_decided_soon(&recipe, operations, Verdict::Valid));
 }
 
 #[test]
 fn one_wrong_comparison_is_found_among_many() {
     for (recipe, mut operations) in
-        long_histories().filter(|(recipe, _)| recipe.values.is_none() && recipe.clients < 30)
+        long_histories(10_000).filter(|(recipe, _)| recipe.values.is_none() && recipe.clients < 30)
     {
         // The second of three reads of one value, one after the other, becomes a failed comparison with this value.
         let is_read = |i: &usize| operations[*i].f == "read" && operations[*i].outcome == Outcome::Ok;

@@ -4,6 +4,7 @@ use super::{
     oracle::{fact, orderable},
     random::{Random, Shape, play},
 };
+use crate::scaled;
 use serde_json::Value;
 use whitewater_checker::{
     Budget,
@@ -85,16 +86,15 @@ fn run(seeds: impl Iterator<Item = u64>, operations_max: u64) -> Tally {
 
 #[test]
 fn agrees_with_the_search_and_with_brute_force() {
-    let tally = run(0..40_000, 8);
+    let tally = run(0..scaled(40_000), 8);
     assert!(tally.violated > tally.histories / 10, "too few violations to mean anything: {tally:?}");
     assert!(tally.unfit < tally.histories / 10, "too much is left to the search: {tally:?}");
 }
 
-/// Run with `CHECKER_HISTORIES=1000000 cargo test -p harness --release -- --ignored unique_values --nocapture`.
 #[test]
 #[ignore = "takes minutes"]
 fn agrees_at_length() {
-    let histories = std::env::var("CHECKER_HISTORIES").ok().and_then(|n| n.parse().ok()).unwrap_or(1_000_000);
+    let histories = crate::histories_at_length();
     run((0..histories).map(|seed| seed << 20), 8);
     run((0..histories / 10).map(|seed| (seed << 20) + 1), 12);
 }

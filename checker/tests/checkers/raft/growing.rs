@@ -1,6 +1,7 @@
 //! Traces that are judged while they are being written.
 
 use super::simulation::{Random, Simulation};
+use crate::scaled;
 use whitewater_checker::history::trace::{Hash, Role, TraceEvent, TraceEventKind};
 use whitewater_checker::{
     CheckResult, NodeTrace, RaftSafety, Record, Verdict, parse,
@@ -124,7 +125,7 @@ fn lie(record: &mut Record, random: &mut Random) {
 #[test]
 fn pieces_are_judged_as_the_whole() {
     let mut verdicts = [0; 3];
-    for seed in 0..3_000 {
+    for seed in 0..scaled(3_000) {
         let mut record = Simulation::run(seed, 250).record();
         let random = &mut Random(seed ^ 0xbeef);
         for _ in 0..random.below(4) {
@@ -148,7 +149,7 @@ fn pieces_are_judged_as_the_whole() {
         assert!(expected.is_none_or(|expected| first.is_some() == expected), "seed {seed}: {first:?} {whole:?}");
         verdicts[whole.verdict as usize] += 1;
     }
-    assert!(verdicts.iter().all(|count| *count > 100), "{verdicts:?}");
+    assert!(verdicts.iter().all(|count| *count >= scaled(100)), "{verdicts:?}");
 }
 
 /// Returns whether an `effect` line of another node can be a consequence of a `cause` line.
@@ -169,7 +170,7 @@ fn may_follow(cause: &TraceEventKind, effect: &TraceEventKind) -> bool {
 #[test]
 fn nobody_is_accused_for_lines_that_come_late() {
     let mut late = 0;
-    for seed in 0..3_000 {
+    for seed in 0..scaled(3_000) {
         let record = Simulation::run(seed, 250).record();
         let random = &mut Random(seed ^ 0xfeed);
         let files = files(&record, random);
@@ -192,5 +193,5 @@ fn nobody_is_accused_for_lines_that_come_late() {
         });
         assert_eq!(result.verdict, Verdict::Valid, "seed {seed}: {result:#?}");
     }
-    assert!(late > 10_000, "{late}");
+    assert!(late > scaled(10_000), "{late}");
 }

@@ -2,6 +2,7 @@
 
 use super::script::*;
 use super::simulation::{Random, Simulation};
+use crate::scaled;
 use whitewater_checker::history::trace::{Hash, Role, TraceEvent, TraceEventKind};
 
 /// Applies `mutate` to one line of many valid records, and returns how many records were changed. `mutate` returns
@@ -9,7 +10,7 @@ use whitewater_checker::history::trace::{Hash, Role, TraceEvent, TraceEventKind}
 /// time.
 fn caught(properties: &[&str], mutate: impl Fn(&mut Vec<(u64, TraceEvent)>, usize) -> bool) -> usize {
     let mut count = 0;
-    for seed in 0..1_500 {
+    for seed in 0..scaled(1_500) {
         let mut record = Simulation::run(seed, 250).record();
         let mut random = Random(seed ^ 0xdead);
         let node = random.below(record.traces.len());
@@ -35,7 +36,7 @@ fn second_vote_is_caught() {
         lines.insert(at + 1, (line, TraceEvent { t, kind }));
         true
     });
-    assert!(found > 1_000, "{found}");
+    assert!(found > scaled(1_000), "{found}");
 }
 
 #[test]
@@ -56,7 +57,7 @@ fn lost_entry_is_caught() {
         }
         true
     });
-    assert!(found > 100, "{found}");
+    assert!(found > scaled(100), "{found}");
 }
 
 #[test]
@@ -70,7 +71,7 @@ fn lost_vote_is_caught() {
         }
         granted
     });
-    assert!(found > 150, "{found}");
+    assert!(found > scaled(150), "{found}");
 }
 
 #[test]
@@ -88,7 +89,7 @@ fn other_entry_is_caught() {
         hashes[0].0 ^= 1;
         true
     });
-    assert!(found > 300, "{found}");
+    assert!(found > scaled(300), "{found}");
 }
 
 #[test]
@@ -104,7 +105,7 @@ fn early_commit_is_caught() {
         lines.insert(at + 2, (line, TraceEvent { t, kind: TraceEventKind::Commit { term, index: first } }));
         true
     });
-    assert!(found > 300, "{found}");
+    assert!(found > scaled(300), "{found}");
 }
 
 #[test]
@@ -119,14 +120,14 @@ fn falling_commit_index_is_caught() {
         lines.insert(at + 1, (line, TraceEvent { t, kind: TraceEventKind::Commit { term, index: index - 1 } }));
         true
     });
-    assert!(found > 300, "{found}");
+    assert!(found > scaled(300), "{found}");
 }
 
 #[test]
 fn usurper_is_caught() {
     // A candidate becomes leader without waiting for votes, in a term that already has a leader.
     let mut found = 0;
-    for seed in 0..500 {
+    for seed in 0..scaled(500) {
         let mut record = Simulation::run(seed, 250).record();
         let leader = record.traces.iter().enumerate().find_map(|(node, trace)| {
             trace.lines.iter().find_map(|(_, e)| match e.kind {
@@ -149,5 +150,5 @@ fn usurper_is_caught() {
         assert!(broken(&result).contains(&"Election Safety"), "seed {seed}: {result:#?}");
         found += 1;
     }
-    assert!(found > 100, "{found}");
+    assert!(found > scaled(100), "{found}");
 }

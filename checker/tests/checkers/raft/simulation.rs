@@ -1,6 +1,7 @@
 //! A random simulation of a correct protocol, with elections, conflicts, lost writes, snapshots and membership changes.
 
 use super::script::*;
+use crate::scaled;
 use std::collections::BTreeMap;
 use whitewater_checker::Verdict;
 use whitewater_checker::history::trace::{Hash, Role, TraceEventKind};
@@ -404,7 +405,7 @@ impl Simulation {
 #[test]
 fn correct_protocol_is_never_accused() {
     let mut total: BTreeMap<String, u64> = BTreeMap::new();
-    for seed in 0..6_000 {
+    for seed in 0..scaled(6_000) {
         let record = Simulation::run(seed, 50 + (seed as usize % 10) * 80).record();
         let result = check(&record);
         assert_eq!(result.verdict, Verdict::Valid, "seed {seed}: {result:#?}");
@@ -422,14 +423,14 @@ fn correct_protocol_is_never_accused() {
         ("configurations", 5_000),
     ];
     for (name, least) in least {
-        assert!(total[name] > least, "{name}: {total:?}");
+        assert!(total[name] > scaled(least), "{name}: {total:?}");
     }
 }
 
 #[test]
 #[ignore = "takes a minute"]
 fn correct_protocol_is_never_accused_at_length() {
-    for seed in 10_000..110_000 {
+    for seed in 10_000..10_000 + crate::histories_at_length() / 10 {
         let result = check(&Simulation::run(seed << 8, 400).record());
         assert_eq!(result.verdict, Verdict::Valid, "seed {seed}: {result:#?}");
     }

@@ -179,7 +179,7 @@ fn compare(kind: KeyType, repeats: bool) {
         // Read-uncommitted has no verdict on lists that contradict each other.
         let may_be_unknown = (kind, model) == (KeyType::ListAppend, Model::ReadUncommitted);
         // With repeated values, the search runs out of steps on about one short history in 10,000.
-        let most = if repeats { 10 } else { 0 };
+        let most = if repeats { crate::scaled(10) } else { 0 };
         assert!(may_be_unknown || tally.unknown[0] + tally.unknown[1] <= most, "{model:?}");
     }
 }
