@@ -427,7 +427,7 @@ class Lines:
         if wrapped is None or wrapped in self.workspace.names:
             return
         own = {member.name for other in self.workspace.impls[self.owner] for member in other.children(other.inner["items"])}
-        for line in self.of_item(wrapped, ""):
+        for line in Lines(self.workspace, wrapped, with_hidden=True).of_item(wrapped, ""):
             method = re.match(r"(?:async )?fn (\w+)[^(]*\(&(?:mut )?self", line)
             if line.startswith("field ") or (method and method[1] not in own):
                 yield line

@@ -2,7 +2,7 @@
 //! operations, and the checkers that judge the history.
 //!
 //! Begin with [`Register`], the default workload, and pass it to `harness::runner::run`. To write your own, implement
-//! [`harness::workload::Workload`]; the source of [`UniqueIds`] is a short example.
+//! [`harness::workload::Workload`]; the first page of [`harness`] has an example.
 
 mod additions;
 pub mod append;

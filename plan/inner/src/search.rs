@@ -1,4 +1,4 @@
-//! The tests and the files of a search. [`harness::search`] decides which tests it needs.
+//! The tests and the files of a search. [`whitewater_search::search`] decides which tests it needs.
 
 use crate::{
     CONCURRENCY_MAX, Options, Planner, TestOptions,
