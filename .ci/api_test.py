@@ -17,6 +17,7 @@ INNER_CRATE = """
     pub struct Extended;
     pub struct Reduced;
     pub trait Bound {}
+    pub trait Other {}
     pub struct Wrapped { pub a: u8 }
     impl Wrapped { pub fn f(&self) {} }
     pub mod m { pub fn f() {} }
@@ -58,7 +59,7 @@ BREAKING = {
     "impl_for_inner_type": ("pub use inner::Reduced; pub trait T {} impl T for Reduced {}", "for Reduced", "for u8"),
     "impl_for_foreign_type": ("pub trait T {} impl T for u8 {}", "u8", "u16"),
     "bound_of_impl": ("pub struct S<T>(T); impl<T> S<T> { pub fn f() {} }", "impl<T>", "impl<T: Send>"),
-    "bound_of_blanket_impl": (BLANKET, "impl inner::Bound for S {}", ""),
+    "bound_of_blanket_impl": (BLANKET.replace("Bound", "Other"), "impl inner::Other for S {}", ""),
     "shadowed_method": (WRAPPER, "impl", "impl S { pub fn f(self) {} } impl"),
     "receiver": ("pub struct S; impl S { pub fn f(&self) {} }", "&", "&mut "),
     "now_async": (FUNCTION, "fn", "async fn"),
