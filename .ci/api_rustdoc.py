@@ -128,7 +128,10 @@ class Workspace:
         return self.definitions[place] if place[1] in self.crates else None
 
     def named_by(self, impl: Item) -> list[Item]:
-        keys = ids_in([impl.inner["for"], impl.inner["trait"]])
+        keys = list(ids_in([impl.inner["for"], impl.inner["trait"]]))
+        # A type in the body of a function has no place, and no program can name it.
+        if any(key not in impl.crate.places and key not in impl.crate.items for key in keys):
+            return []
         return [item for key in keys if (item := self.find(impl.crate, key))]
 
     def walk(self, export: Export, parents: list[Item]) -> Iterator[Export]:

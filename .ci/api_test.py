@@ -88,6 +88,7 @@ ADDING = {
 }
 NEUTRAL = {
     "new_hidden_item": (STRUCT, "}", "} #[doc(hidden)] pub fn f() {}"),
+    "local_type": ("pub trait T {} pub fn f() { () }", "{ () }", "{ struct L; impl T for L {} }"),
     "hidden_module": ("#[doc(hidden)] pub mod m { pub fn f() {} }", "f()", "g()"),
     "private_trait": ("pub struct S; trait T {} impl T for S {}", "impl T for S {}", ""),
     "hidden_argument": (
