@@ -25,6 +25,10 @@ SUBJECT = re.compile(r"(?:async |unsafe )*(impl.*|const fn.*|\w+(?: [\w.]+)?)")
 LATEST = "# The documented API of this release. See README.md.\n"
 EARLIER = "# What this release documented, and no later one. See README.md.\n"
 UNRELEASED = "# Additions since the latest release. `.ci/api --update` writes this file.\n"
+# rustdoc omits the implementation of another crate's trait for a `dyn`. An assertion beside it checks this promise.
+UNSEEN = Promise(
+    "harness::workload::Workload", "impl harness::client::resp::RespMapping for Arc<dyn harness::workload::Workload>"
+)
 
 
 def subject(line: str) -> str:
@@ -75,7 +79,7 @@ class Comparison:
         self.listings = listings
         self.unreleased = listings / "unreleased.txt"
         self.exceptions = listings / "exceptions.txt"
-        self.releases = {file: read(file) for file in sorted(listings.glob("[0-9]*.txt"))}
+        self.releases = {file: read(file) - {UNSEEN} for file in sorted(listings.glob("[0-9]*.txt"))}
 
     def breaks(self) -> Iterator[str]:
         *earlier, latest = self.releases

@@ -13,7 +13,8 @@ use whitewater_model::{
 use whitewater_search::shrink as inner;
 
 pub use whitewater_search::shrink::{
-    Batch, Ending, RECOVERY, Scenario, Settings, Shrunk, Step, Symptom, Tempo, Trial, TrialRunner, shrink,
+    Batch, Ending, RECOVERY, Scenario, Settings, Shrunk, Step, Symptom, Tempo, Trial, TrialRunner,
+    TrialRunner as Laboratory, shrink,
 };
 
 pub struct Shrinking {

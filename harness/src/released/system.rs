@@ -59,6 +59,7 @@ pub trait System: Send + Sync {
     }
     /// The same for a function that is no part of a [`DataType`], such as `delete`. A system may offer a type of data
     /// without looking at the function, so [`System::offers`] cannot answer this.
+    #[doc(hidden)]
     fn offers_extra(&self, _function: &str) -> bool {
         false
     }

@@ -78,6 +78,9 @@ fn standard(workload: &(impl Workload + ?Sized)) -> StandardMapping {
     StandardMapping { data: workload.data(), reads: workload.reads() }
 }
 
+// `.ci/api` cannot see this promise.
+const _: fn(&std::sync::Arc<dyn Workload>) -> &dyn RespMapping = |workload| workload;
+
 impl RespMapping for dyn Workload {
     fn greeting(&self) -> Option<Command> {
         Workload::greeting(self)
