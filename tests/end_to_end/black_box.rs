@@ -15,10 +15,10 @@ fn shows_only_the_bug(bug: &str, faults: &str, options: &str) {
 fn ends_only_with_the_bug(exit_code: i32, bug: &str, faults: &str, options: &str) {
     let out = crate::folder();
     let faults = schedule(faults, out.path());
-    let test = format!("test --system raft-black-box --nodes 3 --time-limit 5s --seed 1 {faults} {options}");
-    assert_exit(&run(&test, out.path()), 0);
+    let test = format!("test --system raft-black-box --nodes 3 --seed 1 {faults} {options}");
+    assert_exit(&run(&format!("{test} --time-limit 5s"), out.path()), 0);
     assert!(!latest(out.path()).join("nodes/n1/trace.jsonl").exists());
-    simulate(&format!("{test} --bug {bug}"), out.path(), exit_code);
+    simulate(&format!("{test} --bug {bug} --time-limit 1m --end-after-faults 2s --fail-fast"), out.path(), exit_code);
 }
 
 #[test]
@@ -38,14 +38,23 @@ fn posix_takes_a_segment_whose_name_was_not_synced() {
 #[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
 #[ignore = "needs a sandbox"]
 fn a_fast_clock_shows_a_forgotten_promise() {
-    let faults = r#"
-        { nemesis = "membership", kind = "transfer", nodes = ["n1"], start = "100ms", duration = "3s" },
-        { nemesis = "partition", nodes = ["n1"], when = "fault 1 is healed", start = "300ms", duration = "2500ms" },
-        { nemesis = "kill", nodes = ["n2"], when = "fault 2 has begun", start = 0, duration = "50ms" },
-        { nemesis = "clock", kind = "drift", nodes = ["n3"], rate = 10.0, when = "fault 2 has begun", start = 0, duration = "2s" },"#;
+    // n3 cannot win while its log is behind that of n2, so about one round in ten shows nothing.
+    let mut faults = String::new();
+    let mut begin = r#"start = "100ms""#.to_owned();
+    for transfer in (1..40).step_by(4) {
+        let cut = transfer + 1;
+        faults += &format!(
+            r#"
+        {{ nemesis = "membership", kind = "transfer", nodes = ["n1"], {begin}, duration = "3s" }},
+        {{ nemesis = "partition", nodes = ["n1"], when = "fault {transfer} is healed", start = "300ms", duration = "2500ms" }},
+        {{ nemesis = "kill", nodes = ["n2"], when = "fault {cut} has begun", start = 0, duration = "50ms" }},
+        {{ nemesis = "clock", kind = "drift", nodes = ["n3"], rate = 10.0, when = "fault {cut} has begun", start = 0, duration = "2s" }},"#
+        );
+        begin = format!(r#"when = "fault {cut} is healed", start = "2s""#);
+    }
     // The writers wait at the old leader until their timeout. They have to reach the new one before the lease ends.
     let options = "--rate 500 --reads lease --election-timeout 2s..3s --concurrency 30 --operation-timeout 500ms";
-    shows_only_the_bug("forget-promise", faults, options);
+    shows_only_the_bug("forget-promise", &faults, options);
 }
 
 /// Only a follower can give this wrong answer, and `counter` alone would ask none.
@@ -53,7 +62,9 @@ fn a_fast_clock_shows_a_forgotten_promise() {
 #[ignore = "needs a sandbox"]
 fn reads_at_any_node_show_a_follower_that_is_behind() {
     let faults = r#"{ nemesis = "delay", links = [{ from = "n1", to = "n2" }], episode = "1", delay = "150ms", start = "500ms", duration = "4s" }"#;
-    shows_only_the_bug("read-answer-reused", faults, "--workload counter --reads any --election-timeout 1s..2s");
+    // The bug needs reads that overlap at that follower, so each node needs several readers.
+    let options = "--workload counter --reads any --election-timeout 1s..2s --concurrency 30";
+    shows_only_the_bug("read-answer-reused", faults, options);
 }
 
 #[test]
