@@ -17,13 +17,15 @@ use crate::{
 use serde_json::Value;
 use std::{collections::BTreeMap, sync::Arc};
 
+// A warning would also hit each import of the function with this name.
+pub mod availability {
+    pub use crate::service::{AvailabilityRule, availability, availability_rule::NAME};
+}
+
 #[deprecated(note = "see docs/compatibility.md")]
 pub mod root {
     pub use crate::history::MISMATCH;
 
-    pub mod availability {
-        pub use crate::service::{AvailabilityRule, availability, availability_rule::NAME};
-    }
     pub mod bank {
         pub use crate::Bank;
     }

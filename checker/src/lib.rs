@@ -109,7 +109,7 @@ mod witness;
 
 #[doc(hidden)]
 #[allow(deprecated)]
-pub use deprecated::root::*;
+pub use deprecated::{availability, root::*};
 pub use durability::{Durability, WriteOrder};
 #[doc(hidden)]
 pub use impossible::IMPOSSIBLE_VALUE;

@@ -57,7 +57,7 @@ pub async fn measure(options: &BenchOptions) -> Result<Measured, Failure> {
         Some(Experiment::Restart(options)) => restart::run(options).await,
         Some(Experiment::Growth(options)) => Box::pin(growth::run(options)).await,
         Some(Experiment::Check(options)) => check::run(options),
-        Some(Experiment::Delay(options)) => delay::run(options).await,
+        Some(Experiment::Delay(options)) => Box::pin(delay::run(options)).await,
         Some(Experiment::Proxies(options)) => pair::run(options, Wiring::Proxies).await,
         Some(Experiment::Switch(options)) => pair::run(options, Wiring::Switch).await,
         Some(Experiment::Disks(options)) => pair::run(options, Wiring::SwitchAndDisks).await,

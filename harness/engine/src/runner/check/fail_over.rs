@@ -12,8 +12,6 @@ use crate::{
 };
 use std::time::Duration;
 
-/// The name of the situation that counts the failovers.
-
 /// The leaders that the nodes have reported, each with the time in ns at which it was first seen. Those from before the
 /// workload have the time 0.
 #[derive(Default)]
