@@ -6,8 +6,8 @@ use super::{
 };
 use crate::{Failure, exit::Exit};
 use std::{cell::Cell, fs, path::PathBuf};
-use whitewater_engine::system::missing;
-use whitewater_model::{machine::raise_open_files, store::RunDir};
+use whitewater_engine::system::{System, missing};
+use whitewater_model::{machine::raise_open_files, store::RunDir, test::RunSpec};
 use whitewater_plan::{Options, TestOptions, config::Span, promise, registry, system_file};
 use whitewater_search::series::Host;
 use whitewater_systems::doctor;
@@ -95,7 +95,8 @@ fn system(
                 doctor::advice(&test, &*system, &run, carry_out).await.iter().for_each(|line| print(line));
             }
             if !is_wrong.get() {
-                let (line, is_mistake) = doctor::determinism(&test, &run).await;
+                let (line, is_mistake) =
+                    doctor::determinism(&with_offered_workload(&test, &options, &*system), &run).await;
                 print(&line);
                 is_wrong.set(is_mistake);
             }
@@ -117,4 +118,14 @@ fn system(
         (true, true) => Exit::BadInput,
         (true, false) => Exit::Valid,
     })
+}
+
+/// Returns the test, or one with another workload if the system lacks the operations for it.
+fn with_offered_workload(test: &RunSpec, options: &Options, system: &dyn System) -> RunSpec {
+    let offered = whitewater_plan::workloads_of(system);
+    if test.commands.is_some() || offered.contains(&test.workload) {
+        return test.clone();
+    }
+    let plan = |name| whitewater_plan::test(&options.with(|base| TestOptions { workload: Some(name), ..base })).ok();
+    offered.into_iter().find_map(plan).unwrap_or_else(|| test.clone())
 }

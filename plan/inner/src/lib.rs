@@ -30,7 +30,7 @@ pub mod system_file;
 pub mod times;
 pub mod toml_text;
 
-pub use matrix::matrix;
+pub use matrix::{matrix, workloads_of};
 pub use options::{Options, TestOptions};
 pub use planner::{Planner, plan, test};
 pub use planning::{CONCURRENCY_MAX, PROGRAM_VERSION, host, program, with_baseline, within};

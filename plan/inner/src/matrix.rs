@@ -55,7 +55,7 @@ fn any_workload(options: &Options) -> Option<String> {
 }
 
 /// Returns the names of all workloads for which the system has the operations.
-fn workloads_of(system: &dyn System) -> Vec<String> {
+pub fn workloads_of(system: &dyn System) -> Vec<String> {
     let is_offered = |name: &&str| {
         registry::workload(name, &RunSpec::example()).is_some_and(|workload| offered(workload, system).is_ok())
     };

@@ -128,3 +128,11 @@ fn redis_serves_leases_and_jobs() {
 fn zookeeper_serves_deletions() {
     assert_serves("zookeeper", "delete", ["linearizability", "keys"]);
 }
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn the_doctor_simulates_a_workload_that_the_system_offers() {
+    let service = service("deletions", "", &["read", "add", "remove"]);
+    let said = service.run("doctor --system system.toml --deterministic", 0);
+    assert!(said.contains("two short simulations of one seed were the same"), "{said}");
+}
