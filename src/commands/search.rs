@@ -12,10 +12,7 @@ use crate::{
 };
 use clap::builder::PossibleValuesParser;
 use serde::Serialize;
-use std::{
-    collections::BTreeMap,
-    path::{Path, PathBuf},
-};
+use std::path::{Path, PathBuf};
 use whitewater_engine::system::missing;
 use whitewater_model::words::plural;
 use whitewater_plan::{Options, TestOptions, config::Span, registry};
@@ -155,11 +152,9 @@ fn print(state: &State, folder: &Path, format: Format) -> Result<Exit, Failure> 
         reason: String,
         #[serde(flatten)]
         state: &'a State,
-        #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-        unchecked: &'a BTreeMap<String, u64>,
     }
     let (exit, reason) = state.verdict();
-    let json = Json { exit_code: exit_of(exit).code(), reason, state, unchecked: &state.unchecked };
+    let json = Json { exit_code: exit_of(exit).code(), reason, state };
     format.print(&json, || reports::search::text(state, folder))?;
     Ok(exit_of(exit))
 }

@@ -153,7 +153,7 @@ impl<'a> Search<'a> {
         let spaces = self.simulated.into_iter().chain([self.variants]).flat_map(|variants| &variants.spaces);
         self.checkpoint.schedulers.retain(|id, _| spaces.clone().any(|space| space.id == *id));
         if self.state.drawn > 0 && self.checkpoint.schedulers.is_empty() {
-            self.say("checkpoint.json is missing, damaged or for other settings, so the sources of trials begin anew");
+            self.say("checkpoint.json is missing, damaged, or for other settings or another copy of Whitewater, so the sources of trials begin anew");
             self.state.gaps.set(Gap::OtherSettings, self.state.trials);
         }
         let drawn_before = self.state.drawn;

@@ -102,7 +102,10 @@ impl From<Stored> for Gaps {
     fn from(stored: Stored) -> Gaps {
         let mut gaps = Gaps { rows: stored.gaps };
         for (sentence, trials) in stored.unchecked {
-            gaps.add_with_sentence(earlier::gap(&sentence), trials, sentence);
+            // A file with rows repeats their sentences, for scripts and for earlier versions.
+            if !gaps.rows.iter().any(|row| row.sentence == sentence) {
+                gaps.add_with_sentence(earlier::gap(&sentence), trials, sentence);
+            }
         }
         gaps
     }

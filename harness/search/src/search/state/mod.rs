@@ -45,8 +45,6 @@ use std::{
 
 pub const FILE: &str = "search.json";
 const VERSION: u32 = 1;
-/// The version of a search that may owe its exit code to `gaps`. A program that would ignore this field refuses the file.
-const VERSION_WITH_GAPS: u32 = 2;
 /// The greatest time that a stored search can have taken, in seconds.
 const SPENT_MAX_S: f64 = 1e9;
 
@@ -139,7 +137,7 @@ pub struct State {
     pub gaps: gaps::Gaps,
     /// The skipped checks in words, each with its number of trials. It is only for output, and is filled when the search
     /// is read or saved.
-    #[serde(skip)]
+    #[serde(skip_deserializing, skip_serializing_if = "BTreeMap::is_empty")]
     pub unchecked: BTreeMap<String, u64>,
     /// For each checker that has run, the number of trials in which it had something to judge.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -213,7 +211,7 @@ impl State {
     pub fn read(folder: &Path, system: Option<&str>) -> Result<State, String> {
         let mut state: State = read_json(&folder.join(FILE))?;
         match system.filter(|system| *system != state.system) {
-            _ if ![VERSION, VERSION_WITH_GAPS].contains(&state.version) => {
+            _ if state.version != VERSION => {
                 return Err(format!("version {} of {FILE} is not known", state.version));
             }
             Some(system) => return Err(format!("this search tested {}, and not {system}", state.system)),
@@ -399,8 +397,6 @@ impl State {
         }
         self.unchecked = self.gaps.sentences();
         self.unused = self.unused_entries.iter().map(|entry| entry.name.clone()).collect();
-        let needs_gaps = self.gaps.obstacle().is_some() || self.gaps.trials(&Gap::CutShort) > 0;
-        self.version = if needs_gaps { VERSION_WITH_GAPS } else { VERSION };
         replace_json(&folder.join(FILE), self)
     }
 

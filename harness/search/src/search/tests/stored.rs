@@ -39,7 +39,7 @@ fn each_stored_wording_of_a_gap_keeps_its_exit_code_and_its_remark() {
         let merged = merged_after(|file| file["unchecked"] = json!({sentence: 1}));
         assert_eq!(merged.ends().0, exit, "{sentence}");
         assert_eq!(merged.file()["gaps"][0]["kind"], kind);
-        assert_eq!(merged.file()["version"], if exit == 0 { 1 } else { 2 });
+        assert_eq!(merged.file()["unchecked"], json!({sentence: 1}));
         assert!(merged.state().verdict().1.contains(&format!("in 1 trial, {sentence}")));
     }
 }
