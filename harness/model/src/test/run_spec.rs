@@ -1,16 +1,16 @@
 //! All settings of a run.
 
 use super::Test;
-use serde::{Deserialize, Deserializer, Serialize, de::Error as _};
-use serde_json::Value;
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
+use serde_json::value::RawValue;
 use std::ops::{Deref, DerefMut};
 
 /// The settings of the released [`Test`], and all others. It is saved as `test.json`, and goes whole into simulations,
 /// replays and the trials of a search. The default of a new field has to mean what runs without that field did.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[serde(default)]
+#[serde(default, remote = "Self")]
 pub struct RunSpec {
-    #[serde(flatten, deserialize_with = "through_json")]
+    #[serde(flatten, skip_deserializing)]
     pub base: Test,
 }
 
@@ -32,9 +32,21 @@ impl RunSpec {
     }
 }
 
-/// By itself, `flatten` cannot read maps whose keys are numbers.
-fn through_json<'de, D: Deserializer<'de>>(stored: D) -> Result<Test, D::Error> {
-    serde_json::from_value(Value::deserialize(stored)?).map_err(D::Error::custom)
+impl Serialize for RunSpec {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        RunSpec::serialize(self, serializer)
+    }
+}
+
+/// Reads the JSON twice. `flatten` would lose the line of an error, and cannot read maps whose keys are numbers.
+impl<'de> Deserialize<'de> for RunSpec {
+    fn deserialize<D: Deserializer<'de>>(stored: D) -> Result<RunSpec, D::Error> {
+        let json = Box::<RawValue>::deserialize(stored)?;
+        let base = serde_json::from_str(json.get()).map_err(D::Error::custom)?;
+        let mut spec = RunSpec::deserialize(&*json).map_err(D::Error::custom)?;
+        spec.base = base;
+        Ok(spec)
+    }
 }
 
 impl Deref for RunSpec {
@@ -64,5 +76,11 @@ mod tests {
         assert_eq!(spec, RunSpec::new(test.clone()));
         assert_eq!(serde_json::from_str::<Test>(&serde_json::to_string(&spec).unwrap()).unwrap(), test);
         assert!(serde_json::from_str::<RunSpec>("{}").unwrap_err().to_string().contains("missing field `version`"));
+    }
+
+    #[test]
+    fn an_error_names_its_line() {
+        let error = serde_json::from_str::<RunSpec>("{\n\"nodes\": null,\n\"seed\": 1\n}").unwrap_err();
+        assert_eq!(error.to_string(), "invalid type: null, expected usize at line 2 column 13");
     }
 }
