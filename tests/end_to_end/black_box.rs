@@ -1,13 +1,13 @@
 //! Tests the served disk and the general clock faults with the seeded bugs: only the clients can notice them here.
 
-use super::{assert_exit, latest, run, schedule, simulate, stderr, stdout};
+use super::{assert_exit, latest, retry::run_until_found, run, schedule, simulate, stderr, stdout};
 
 const POWER: &str = r#"
     { nemesis = "power", kind = "whole", target = "all", start = "1s", duration = "300ms" },
     { nemesis = "power", kind = "whole", target = "all", start = "2500ms", duration = "300ms" },
     { nemesis = "power", kind = "whole", target = "all", start = "4s", duration = "300ms" },"#;
 
-/// Demands that the correct node passes these faults in a real run, and that a simulation shows the bug.
+/// Demands that the correct node passes these faults in a real run, and that the bug shows in both kinds of runs.
 fn shows_only_the_bug(bug: &str, faults: &str, options: &str) {
     ends_only_with_the_bug(1, bug, faults, options);
 }
@@ -15,10 +15,13 @@ fn shows_only_the_bug(bug: &str, faults: &str, options: &str) {
 fn ends_only_with_the_bug(exit_code: i32, bug: &str, faults: &str, options: &str) {
     let out = crate::folder();
     let faults = schedule(faults, out.path());
-    let test = format!("test --system raft-black-box --nodes 3 --seed 1 {faults} {options}");
-    assert_exit(&run(&format!("{test} --time-limit 5s"), out.path()), 0);
+    let test = format!("test --system raft-black-box --nodes 3 {faults} {options}");
+    assert_exit(&run(&format!("{test} --seed 1 --time-limit 5s"), out.path()), 0);
     assert!(!latest(out.path()).join("nodes/n1/trace.jsonl").exists());
-    simulate(&format!("{test} --bug {bug} --time-limit 1m --end-after-faults 2s --fail-fast"), out.path(), exit_code);
+    let with_bug = format!("{test} --bug {bug} --time-limit 1m --end-after-faults 2s --fail-fast");
+    simulate(&format!("{with_bug} --seed 1"), out.path(), exit_code);
+    // Real runs have other disks and clocks, and their timing decides whether a fault meets the bug.
+    run_until_found(&with_bug, out.path(), exit_code, 20);
 }
 
 #[test]
