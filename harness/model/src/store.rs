@@ -13,7 +13,6 @@ pub use history::HistoryWriter;
 pub use named::{folder_of, missing, read_json};
 pub use subject::Subject;
 pub use whitewater_checker::reader::*;
-#[doc(hidden)]
 pub use whitewater_machine::world::OutputStart;
 pub use whitewater_machine::world::StateChange;
 

@@ -23,7 +23,6 @@ pub use raft::{MessageSource, RaftSettings};
 pub use role::{Needs, Role};
 pub use run_spec::RunSpec;
 pub use simulated::{Packing, StartTime, User};
-#[doc(hidden)]
 pub use walk::{KnownCase, Walk};
 pub use whitewater_machine::world::{MAIN_PROCESS, NodeSpec, PeerSpec, sandbox::PEER_PORT};
 

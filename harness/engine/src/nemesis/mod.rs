@@ -13,7 +13,6 @@ mod injection;
 mod kind;
 mod need;
 mod parameter;
-#[doc(hidden)]
 pub mod pauses;
 mod plan;
 mod target;
@@ -23,7 +22,6 @@ pub use family::{Family, aiming_at_processes, are_all, equipment, usual_families
 pub(crate) use family::{gaps, warnings};
 pub(crate) use faults::UNEXPLAINED;
 pub use faults::{ANSWERING_AFTER, FAMILIES, UPGRADE};
-#[doc(hidden)]
 pub use injection::message::sent_at;
 pub use injection::run::{Sink, run, run_requested};
 pub(crate) use injection::turn::counted_events;

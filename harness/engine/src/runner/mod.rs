@@ -16,37 +16,23 @@ mod test_run;
 mod watch;
 mod workload;
 
-#[doc(hidden)]
 pub use check::crashes::PROCESS_LIVENESS;
 pub use check::exit::{Findings, exit_code};
-#[doc(hidden)]
 pub use check::gaps::NOTHING_TO_JUDGE;
-#[doc(hidden)]
 pub use check::messages::MessageLine;
-#[doc(hidden)]
 pub use check::network::is_irrelevant;
-#[doc(hidden)]
 pub use check::record::record_of;
 pub(crate) use check::salvage::salvage;
-#[doc(hidden)]
 pub use check::shown::{never_succeeded, untested_operations};
-#[doc(hidden)]
 pub use clock::Clock;
 pub use error::RunError;
 pub use event::{Observer, Phase, Progress, RunEvent, SetupProgress};
-#[doc(hidden)]
 pub use recovery::service::wait_for_service;
-#[doc(hidden)]
 pub use setup::offered::offered;
-#[doc(hidden)]
 pub use setup::readiness::{NotUp, await_cluster};
-#[doc(hidden)]
 pub use setup::summary::{OR_MORE, summary};
 pub use test_run::run;
-#[doc(hidden)]
 pub use watch::role_interval;
 pub use workload::clients::{Clients, Counts};
-#[doc(hidden)]
 pub use workload::commands::{check_commands, remarks_on_commands};
-#[doc(hidden)]
 pub use workload::long_values::{start_of_long_value, with_long_values};

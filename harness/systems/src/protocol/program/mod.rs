@@ -16,7 +16,6 @@ mod running;
 pub use client::{ProgramClient, ProgramCommand};
 pub use log::ClientLog;
 pub(crate) use message::{ErrorReply, KEY_DOES_NOT_EXIST, PRECONDITION_FAILED, Reply};
-#[doc(hidden)]
 pub use operation::all_requests;
 pub(crate) use operation::{KINDS, completion, element, field_names, fields_with_kind};
 pub use operation::{REQUESTS, request_type};
