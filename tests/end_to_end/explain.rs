@@ -4,6 +4,7 @@ use super::{latest, needs_simulator, results, simulate, small_system::SmallSyste
 use serde_json::Value;
 
 #[test]
+#[ignore = "needs a minute"]
 fn a_violation_is_explained_by_the_fault_that_hit_its_node() {
     needs_simulator!();
     let out = crate::folder();

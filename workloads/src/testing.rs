@@ -240,9 +240,14 @@ pub(crate) fn check(workload: &dyn Workload, events: Vec<Event>) -> CheckResult 
     results.max_by_key(|result| result.verdict).expect("a judge")
 }
 
+/// Returns so many seeds if all cases are asked for, and otherwise one.
+pub(crate) fn seeds(all: u64) -> std::ops::Range<u64> {
+    if std::env::var_os("WHITEWATER_ALL_CASES").is_some() { 0..all } else { 0..1 }
+}
+
 /// Asserts that the checkers accept a correct system and detect each of these mistakes.
 pub(crate) fn accepts_correct_and_rejects(workload: &dyn Workload, mistakes: &[Mistake]) {
-    for seed in 0..5 {
+    for seed in seeds(5) {
         let result = check(workload, run(workload, Mistake::None, seed));
         assert_eq!(result.verdict, Verdict::Valid, "{}", result.summary);
         for &mistake in mistakes {

@@ -1,5 +1,5 @@
 use super::*;
-use crate::testing::test;
+use crate::testing::{seeds, test};
 use std::collections::BTreeMap;
 use whitewater_model::{
     checker::{Budget, CheckResult, Record, Verdict},
@@ -129,7 +129,7 @@ fn check(events: Vec<Event>) -> CheckResult {
 
 #[test]
 fn a_bank_that_moves_money_as_a_whole_is_right_and_others_are_not() {
-    for seed in 0..3 {
+    for seed in seeds(3) {
         let result = check(run(Mistake::None, seed));
         assert_eq!(result.verdict, Verdict::Valid, "{}", result.summary);
         assert!(result.counts["reads"] > 1_500 && result.counts["transfers"] > 1_500, "{:?}", result.counts);

@@ -1,5 +1,5 @@
 use super::*;
-use crate::testing::test;
+use crate::testing::{seeds, test};
 use whitewater_model::{
     checker::{Budget, CheckResult, Record, Verdict},
     history::pair,
@@ -113,7 +113,7 @@ fn check(events: Vec<Event>) -> BTreeMap<&'static str, CheckResult> {
 
 #[test]
 fn locks_that_lock_are_right() {
-    for seed in 0..5 {
+    for seed in seeds(5) {
         let results = check(run(Mistake::None, seed));
         for (name, result) in &results {
             assert_eq!(result.verdict, Verdict::Valid, "{name}: {}", result.summary);
@@ -133,7 +133,7 @@ fn each_mistake_is_found_by_whom_it_concerns() {
         (Mistake::Reorders, "fencing", "Fenced Writes"),
         (Mistake::Loses, "linearizability", "Linearizability"),
     ] {
-        for seed in 0..3 {
+        for seed in seeds(3) {
             let result = &check(run(mistake, seed))[checker];
             assert_eq!(result.verdict, Verdict::Invalid, "{mistake:?}, {checker}: {}", result.summary);
             let mut properties = result.violations.iter().map(|violation| violation.property.as_str());

@@ -1,5 +1,5 @@
 use super::*;
-use crate::testing::test;
+use crate::testing::{seeds, test};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use whitewater_model::{
@@ -72,7 +72,7 @@ fn check(events: Vec<Event>) -> CheckResult {
 
 #[test]
 fn nodes_that_are_behind_fork_nothing_and_one_with_another_past_does() {
-    for seed in 0..5 {
+    for seed in seeds(5) {
         let result = check(run(false, seed));
         assert_eq!(result.verdict, Verdict::Valid, "{}", result.summary);
         assert!(result.counts["telling_reads"] > 500, "{:?}", result.counts);

@@ -1,7 +1,7 @@
 use super::*;
 use crate::{
     additions::READ,
-    testing::{Mistake, run, test},
+    testing::{Mistake, run, seeds, test},
 };
 use rand::RngExt;
 use serde_json::json;
@@ -136,7 +136,7 @@ fn the_leader_alone_is_never_stale() {
 
 #[test]
 fn who_reads_the_past_or_falls_back_into_it_is_found() {
-    for seed in 0..5 {
+    for seed in seeds(5) {
         let verdict = |mistake| {
             let operations = pair(run(&StaleRead, mistake, seed)).expect("a history");
             let results = check(&Record { operations, ..Record::default() });
