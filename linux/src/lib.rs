@@ -8,8 +8,6 @@ pub mod before_exec;
 pub mod clock_code;
 pub mod cpu;
 pub mod forked;
-#[doc(hidden)]
-pub mod hash;
 pub mod interface;
 pub mod packet;
 pub mod process;
