@@ -97,7 +97,7 @@ fn a_long_backtrace_does_not_hide_which_bug_a_command_has_met() {
     );
     let error = format!("echo Error: the index is stale; echo; echo Stack backtrace:; {frames}");
     let system = machine("", &[IDLE, ("anytime_panic", &panic), ("anytime_error", &error)]);
-    system.test("--nemesis none --time-limit 2s --rate 10", 1);
+    system.simulate("--nemesis none --time-limit 2s --rate 10", 1);
     let mut messages = Vec::from_iter(accusations(&system).iter().map(|it| it["identity"]["message"].to_string()));
     messages.sort();
     assert_eq!(messages, ["\"Error: the index is stale\"", "\"no root page\""]);
