@@ -44,7 +44,7 @@ const SEARCH: &[(&str, &str)] =
     &[("series", ""), ("shrink", "series"), ("control", "shrink"), ("search", "series shrink")];
 
 /// The modules of the machine that import nothing but each other, and that all others may use.
-const MACHINE_HELPERS: &str = "copy future history launch lock machine mounts output output_times own_failure pattern power program seed threads view";
+const MACHINE_HELPERS: &str = "copy future history launch lock machine mounts output output_times own_failure pattern power program seed threads view warnings";
 
 /// The other modules of the machine, each with those that it may import.
 const MACHINE: &[(&str, &str)] = &[("clock", ""), ("disk", ""), ("net", ""), ("world", "clock disk net")];
@@ -303,6 +303,14 @@ fn the_machine_and_the_harness_leave_unsafe_code_to_the_crate_linux() {
     // These promise that their own code allocates no memory after a fork, and the first one has a test that does so.
     let allowed = ["halted", "probe", "tracer"].map(|name| format!("machine/src/clock/{name}.rs"));
     assert_eq!(files, allowed.into());
+}
+
+#[test]
+fn no_warning_goes_to_a_logger() {
+    // Only the node installs one. The other crates have `warnings` of the machine, and the observers of a run.
+    for call in ["tracing::", "warn!(", "info!(", " error!(", "::error!("] {
+        assert_eq!(files_with(call), BTreeSet::new(), "{call}");
+    }
 }
 
 #[test]

@@ -23,7 +23,7 @@ pub fn copy_attributes(from: &Path, to: &Path) {
         let mut value = vec![0; ATTRIBUTE_BYTES_MAX];
         let length = getxattr(from, name, &mut value[..]);
         if let Err(error) = length.and_then(|length| setxattr(to, name, &value[..length], XattrFlags::empty())) {
-            tracing::warn!("{}: the attribute {} cannot be copied: {error}", to.display(), name.escape_ascii());
+            crate::warnings::warn_about(to, format!("the attribute {} cannot be copied: {error}", name.escape_ascii()));
         }
     }
 }

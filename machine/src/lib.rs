@@ -9,7 +9,7 @@
 //! | [`disk`], [`clock`] | disks that lose what was not synced, and clocks that show a wrong time |
 //! | [`mounts`], [`view`] | show files at other paths, and keep the mount namespaces of nodes |
 //! | [`launch`], [`output`], [`threads`] | start programs, keep their output, and find their threads |
-//! | [`machine`], [`own_failure`] | limits of this machine, and failures of Whitewater's own parts |
+//! | [`machine`], [`own_failure`], [`warnings`] | limits of this machine, and failures of Whitewater's own parts |
 
 pub mod clock;
 pub mod copy;
@@ -28,6 +28,7 @@ mod power;
 pub mod program;
 pub mod threads;
 pub mod view;
+pub mod warnings;
 pub mod world;
 
 pub use lock::lock;

@@ -24,7 +24,7 @@ pub use nearest::{nearest, similar};
 pub use whitewater_checker::{self as checker, history, memory, number, parallel, seed, synthetic};
 pub use whitewater_machine::{
     clock, copy, disk, future, launch, lock, machine, mounts, output, output_times, own_failure, pattern, program,
-    threads, view,
+    threads, view, warnings,
 };
 
 /// Replaces the standard macro, which panics if standard error cannot be written. That must not end a run.

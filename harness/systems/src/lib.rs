@@ -15,5 +15,5 @@ pub mod zookeeper;
 use whitewater_engine::{assertions, client, cluster, nemesis, net, runner, simulation, system, workload, world};
 use whitewater_model::{
     checker, clock, exit, future, history, launch, lock, machine, mask, mounts, nearest, number, outcome, output,
-    pattern, program, shell, span, store, test, verdict, view,
+    pattern, program, shell, span, store, test, verdict, view, warnings,
 };

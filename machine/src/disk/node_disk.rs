@@ -464,7 +464,7 @@ impl Drop for NodeDisk {
         }
         let unmounted = lock(&self.parts.mount).take().map_or(Ok(()), Mount::end);
         if let Err(error) = unmounted.and_then(|()| self.parts.volume.move_to(&self.parts.path)) {
-            tracing::warn!("{}: the data cannot be moved here: {error}", self.parts.path.display());
+            crate::warnings::warn_about(&self.parts.path, format!("the data cannot be moved here: {error}"));
         }
     }
 }

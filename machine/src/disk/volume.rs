@@ -476,7 +476,7 @@ impl Volume {
         let (mut moved, mut left) = (BTreeMap::new(), vec![(ROOT, folder.to_owned())]);
         let export_attributes = |inode: &Inode, path: &Path| {
             if let Err(error) = inode.export_attributes(path) {
-                tracing::warn!("{}: the extended attributes cannot be moved here: {error}", path.display());
+                crate::warnings::warn_about(path, format!("the extended attributes cannot be moved here: {error}"));
             }
         };
         while let Some((directory, folder)) = left.pop() {

@@ -2,7 +2,7 @@
 //! of the link restart. Each connection is relayed by a separate task.
 
 use super::{Target, relay, table::SharedLink};
-use crate::machine;
+use crate::{machine, warnings::warn};
 use std::{
     io,
     net::{Ipv4Addr, SocketAddr},
@@ -14,7 +14,6 @@ use tokio::{
     task::{AbortHandle, JoinSet},
     time::sleep,
 };
-use tracing::warn;
 
 /// The state that all connections of a link share.
 pub(super) struct Proxy {
@@ -55,7 +54,7 @@ impl OpenProxy {
                         // Most likely, there are too many open files. This is temporary, and retrying without a pause
                         // would not help.
                         machine::note(&error);
-                        warn!("a proxy cannot accept a connection: {error}");
+                        warn(&format!("a proxy cannot accept a connection: {error}"));
                         sleep(Duration::from_millis(50)).await;
                     }
                 }

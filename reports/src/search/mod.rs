@@ -97,7 +97,15 @@ fn warnings(state: &State) -> Vec<String> {
         let more = if position + 1 == PRINTED_MAX { "; further reports are not listed" } else { "" };
         format!("{warning}; its run is in {} of this search{more}", printed_folder(Path::new(""), position).display())
     });
-    state.warnings.iter().cloned().chain(unused).chain(unlisted).chain(reports).collect()
+    state
+        .warnings
+        .iter()
+        .cloned()
+        .chain(state.trial_warnings.sentences())
+        .chain(unused)
+        .chain(unlisted)
+        .chain(reports)
+        .collect()
 }
 
 fn accepted(is_accepted: bool) -> &'static str {

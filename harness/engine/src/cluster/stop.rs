@@ -195,7 +195,7 @@ impl Cluster {
             if self.is_due(node)
                 && let Err(error) = self.restart(node)
             {
-                tracing::warn!("{error}");
+                crate::warnings::warn(&format!("{node} was not started again: {error}"));
             }
             if self.ends().open(node).any(|stop| stop.is_restarted) && self.state(node) == ProcessState::Running {
                 let _not_yet = self.wait_answering(node, Duration::ZERO).await;

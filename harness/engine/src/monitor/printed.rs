@@ -33,7 +33,7 @@ impl Printed {
         let line = format!("{}\n", serde_json::json!({"lost_data": node}));
         let written = File::options().append(true).open(&self.path).and_then(|mut it| it.write_all(line.as_bytes()));
         if let Err(error) = written {
-            tracing::warn!("{} does not say that {node} has lost data: {error}", self.path.display());
+            crate::warnings::warn_about(&self.path, format!("it does not say that {node} has lost data: {error}"));
         }
     }
 

@@ -5,9 +5,10 @@ use crate::{
     checker::{self, Record, Results, Verdict},
     cluster::Cluster,
     machine::monotonic_ns,
-    store::RunDir,
+    store::{RunDir, replace_json},
     verdict::{Evidence, Gap, Identity, Judged, LOGS, Rule, Topic},
 };
+use std::io;
 
 /// Stops the nodes, and adds what they report meanwhile to the evidence and to the results. Returns whether there was any.
 ///
@@ -40,6 +41,19 @@ pub(super) async fn stop(cluster: &Cluster, run: &RunDir, results: &mut Results,
         add_new(LOGS, judged.unwrap_or_default(), results, evidence);
     }
     before != (evidence.accusations.len(), evidence.gaps.len(), evidence.ends.len())
+}
+
+/// Adds the warnings that the saved verdict lacks. The disks of the nodes, for example, are closed only after it.
+pub(super) fn save_late_warnings(run: &RunDir, mut warnings: Vec<String>, results: &mut Results) -> io::Result<()> {
+    warnings.retain(|warning| !results.warnings.contains(warning));
+    if warnings.is_empty() {
+        return Ok(());
+    }
+    let mut evidence = Evidence::read(run, results);
+    evidence.warnings.extend_from_slice(&warnings);
+    results.warnings.extend(warnings);
+    replace_json(&run.results(), results)?;
+    replace_json(&run.evidence(), &evidence)
 }
 
 fn add_new(checker: &str, judged: Judged, results: &mut Results, evidence: &mut Evidence) {

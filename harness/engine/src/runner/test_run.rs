@@ -27,6 +27,7 @@ use crate::{
     system::{LogRules, System},
     test::{KeepData, NetworkKind, Pacing, RunSpec},
     verdict::{Evidence, Harm, Trouble},
+    warnings,
     workload::Workload,
     world::WorldError,
 };
@@ -66,6 +67,7 @@ pub async fn run(
     let run =
         RunDir::create(&test, SystemTime::now()).map_err(|error| RunError::Io { path: test.out.clone(), error })?;
     save(run.test(), &test)?;
+    let machine_warnings = warnings::Collector::open(run.path());
     // Only the list of runs needs this, and some network file systems have no locks.
     let _in_progress = run.mark_in_progress();
     preparation::save_inputs(&test, &plan, &run, &watchers)?;
@@ -88,7 +90,11 @@ pub async fn run(
     {
         watchers.warn(format!("the data of the nodes was not deleted: {error}"));
     }
-    let results = results.map_err(|error| if run.path().exists() { error } else { deleted(run.path()) })?;
+    machine_warnings.take().into_iter().for_each(|warning| watchers.warn(warning));
+    let mut results = results.map_err(|error| if run.path().exists() { error } else { deleted(run.path()) })?;
+    if let Err(error) = teardown::save_late_warnings(&run, watchers.warnings(), &mut results) {
+        watchers.warn(format!("the last warnings were not saved: {error}"));
+    }
     watchers.tell(&RunEvent::Finished { results: Box::new(results.clone()), directory: run.path().to_path_buf() });
     Ok((results, run))
 }

@@ -72,6 +72,9 @@ pub struct Evidence {
     pub idle_checkers: Vec<String>,
     /// The reports of crashes in the output of nodes that are no violations.
     pub printed: Vec<Printed>,
+    /// The warnings about the machine and the set-up. They decide nothing, but a search has to pass them on.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
     /// The promise by which the run was judged, if it is not the strongest one.
     pub promise: Option<String>,
     /// Whether the faults exceeded what the system promises to tolerate.

@@ -56,6 +56,7 @@ impl Search<'_> {
         // The scheduler forgets the source of a trial when it learns from it.
         let source = self.finder_of(&task, &proposal.test);
         self.count_decisions(&task, &finished, &decisions)?;
+        self.state.trial_warnings.add(&evidence.warnings);
         for report in &evidence.printed {
             self.state.note_printed(&report.identity, &report.sentence, folder, &self.folder)?;
         }

@@ -17,7 +17,7 @@ pub(super) fn file(node: &NodeSpec, name: &str, text: fn(&NodeSpec) -> String) -
         && let Err(error) = fs::write(&file, text(node))
     {
         // The process ends at once without its file, and names it.
-        tracing::warn!("{}: {error}", file.display());
+        crate::warnings::warn_about(&file, error);
     }
     file
 }

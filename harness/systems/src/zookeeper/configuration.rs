@@ -21,7 +21,7 @@ pub(super) fn write(node: &NodeSpec) -> PathBuf {
     let file = node.data.with_file_name("zoo.cfg");
     if let Err(error) = write_files(node, &file) {
         // The member ends at once without its files, and names the one that is missing.
-        tracing::warn!("{}: {error}", file.display());
+        crate::warnings::warn_about(&file, error);
     }
     file
 }

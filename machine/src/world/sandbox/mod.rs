@@ -247,7 +247,7 @@ impl NodeNetwork for SwitchedNetwork {
             .clear_ipc()
             .and_then(|()| memory::clear(self.client_address(node).ip(), self.has_own_locks));
         if let Err(error) = cleared {
-            tracing::warn!("{node}: its shared memory cannot be cleared: {error}");
+            crate::warnings::warn(&format!("{node}: its shared memory cannot be cleared: {error}"));
         }
     }
 

@@ -101,6 +101,7 @@ fn evidence_of_phases(facts: &Facts) -> Evidence {
         failed_start: facts.failed_start.as_ref().map(|(time, _)| *time),
         missing_module: facts.failed_start.clone().and_then(|(_, module)| module),
         is_interrupted: facts.interrupted,
+        warnings: facts.warnings.clone(),
         promise: facts.sources.test.consistency.clone(),
         is_beyond_contract: facts.sources.test.beyond_contract,
         file_system: facts.file_system.as_ref().map(|(name, _)| (*name).to_owned()),

@@ -12,6 +12,7 @@ mod merge;
 mod moments;
 mod points;
 mod verdict;
+mod warnings;
 
 pub use account::{Account, Group, Undecided};
 pub(super) use account::{End, Shown};
@@ -125,6 +126,9 @@ pub struct State {
     /// Sentences about the options, and about entries of `--accept` that accept too much.
     #[serde(default)]
     pub warnings: Vec<String>,
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "warnings::TrialWarnings::is_empty")]
+    pub trial_warnings: warnings::TrialWarnings,
     /// The warnings of trials about reports of crashes that are no violations.
     #[serde(default)]
     pub printed: Vec<String>,
@@ -347,6 +351,7 @@ impl State {
         }
         other.turns.into_iter().for_each(|(name, turns)| *self.turns.entry(name).or_default() += turns);
         self.gaps.merge(other.gaps);
+        self.trial_warnings.merge(&other.trial_warnings);
         other.judged_by.into_iter().for_each(|(name, trials)| *self.judged_by.entry(name).or_default() += trials);
         self.controls.extend(other.controls);
         for doubt in other.doubts {
