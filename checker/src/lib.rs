@@ -177,6 +177,30 @@ pub trait Checker: Send + Sync {
     fn remarks(&self, _record: &Record) -> Vec<Remark> {
         Vec::new()
     }
+    #[doc(hidden)]
+    fn on_prefix(&self) -> OnPrefix {
+        OnPrefix::Nothing
+    }
+}
+
+/// The violations in a prefix of a history that no later event can take back. In a prefix, open operations have an unknown
+/// outcome, and [`Record::workload_end`] is `u64::MAX`.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum OnPrefix {
+    Nothing,
+    All,
+    AllBut(property::Property),
+}
+
+impl OnPrefix {
+    pub fn includes(self, violation: &Violation) -> bool {
+        match self {
+            OnPrefix::Nothing => false,
+            OnPrefix::All => true,
+            OnPrefix::AllBut(property) => violation.property != property.name(),
+        }
+    }
 }
 
 /// How often a run reads its data after the faults.
@@ -212,5 +236,9 @@ impl Checker for std::sync::Arc<dyn Checker> {
 
     fn remarks(&self, record: &Record) -> Vec<Remark> {
         (**self).remarks(record)
+    }
+
+    fn on_prefix(&self) -> OnPrefix {
+        (**self).on_prefix()
     }
 }

@@ -11,7 +11,7 @@ use whitewater_engine::{
     workload::Workload,
 };
 use whitewater_model::{
-    checker::{Budget, CheckResult, Checker, Record, Remark},
+    checker::{Budget, CheckResult, Checker, OnPrefix, Record, Remark},
     generator::{Generator, Invocation, Next},
     history::{Event, ProcessId},
     seed,
@@ -70,6 +70,10 @@ impl Workload for CommandFiles {
 impl Checker for CommandFiles {
     fn name(&self) -> &'static str {
         Commands::NAME
+    }
+
+    fn on_prefix(&self) -> OnPrefix {
+        OnPrefix::All
     }
 
     fn check(&self, record: &Record, _budget: Budget) -> CheckResult {

@@ -5,7 +5,7 @@ use whitewater_engine::{
     workload::Workload,
 };
 use whitewater_model::{
-    checker::{Budget, CheckResult, Checker, Record, Violation, WitnessOperation, property::Property},
+    checker::{Budget, CheckResult, Checker, OnPrefix, Record, Violation, WitnessOperation, property::Property},
     generator::{Generator, Invocation, Next},
     history::{Operation, Outcome, ProcessId},
     test::RunSpec,
@@ -38,6 +38,10 @@ impl Workload for Echo {
 impl Checker for Echo {
     fn name(&self) -> &'static str {
         ECHO
+    }
+
+    fn on_prefix(&self) -> OnPrefix {
+        OnPrefix::All
     }
 
     fn check(&self, record: &Record, _budget: Budget) -> CheckResult {

@@ -1,7 +1,7 @@
 //! Checks the linearizability of some of the operations of a workload, where the others have weaker guarantees or
 //! concern other objects.
 
-use whitewater_model::checker::{Budget, CheckResult, Checker, Linearizability, Record, objects::ObjectKind};
+use whitewater_model::checker::{Budget, CheckResult, Checker, Linearizability, OnPrefix, Record, objects::ObjectKind};
 
 /// A checker of the operations with the given functions. It ignores all others.
 #[derive(Clone, Copy, Debug)]
@@ -14,6 +14,10 @@ pub(crate) struct Part {
 impl Checker for Part {
     fn name(&self) -> &'static str {
         self.name
+    }
+
+    fn on_prefix(&self) -> OnPrefix {
+        OnPrefix::All
     }
 
     fn check(&self, record: &Record, budget: Budget) -> CheckResult {

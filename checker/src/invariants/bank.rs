@@ -11,8 +11,8 @@
 
 use crate::history::{EventIndex, Operation, Outcome};
 use crate::{
-    Budget, CheckResult, Checker, Record, Violation, WitnessOperation, access::key_text, impossible::impossible_value,
-    property::Property, text::time,
+    Budget, CheckResult, Checker, OnPrefix, Record, Violation, WitnessOperation, access::key_text,
+    impossible::impossible_value, property::Property, text::time,
 };
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
@@ -33,6 +33,10 @@ impl Checker for Bank {
         "bank"
     }
 
+    fn on_prefix(&self) -> OnPrefix {
+        OnPrefix::All
+    }
+
     fn check(&self, record: &Record, _budget: Budget) -> CheckResult {
         Ledger::of(&record.operations).map_or_else(CheckResult::unfit, |ledger| self.judge(&ledger, true))
     }
@@ -47,6 +51,10 @@ pub struct BankTotal(pub Bank);
 impl Checker for BankTotal {
     fn name(&self) -> &'static str {
         self.0.name()
+    }
+
+    fn on_prefix(&self) -> OnPrefix {
+        OnPrefix::All
     }
 
     fn check(&self, record: &Record, _budget: Budget) -> CheckResult {

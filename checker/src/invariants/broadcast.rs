@@ -5,7 +5,7 @@
 //! runs from then to the start of the last read that lacks it, as in Maelstrom.
 
 use crate::{
-    Budget, CheckResult, Checker, IMPOSSIBLE_VALUE, Record, Rounds, Violation, WitnessOperation,
+    Budget, CheckResult, Checker, IMPOSSIBLE_VALUE, OnPrefix, Record, Rounds, Violation, WitnessOperation,
     history::{Invocation, Operation, Outcome},
     keyed::answer,
     promise::Ending,
@@ -188,6 +188,10 @@ fn missing(element: &str, [known, read]: [&Operation; 2], holders: usize, others
 impl Checker for Broadcast {
     fn name(&self) -> &'static str {
         Broadcast::NAME
+    }
+
+    fn on_prefix(&self) -> OnPrefix {
+        OnPrefix::All
     }
 
     fn check(&self, record: &Record, _budget: Budget) -> CheckResult {

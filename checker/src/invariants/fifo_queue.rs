@@ -18,7 +18,7 @@
 
 use crate::history::{EventIndex, Operation, Outcome};
 use crate::{
-    Budget, CheckResult, Checker, Record, Violation, WitnessOperation,
+    Budget, CheckResult, Checker, OnPrefix, Record, Violation, WitnessOperation,
     keyed::{answer, by_key},
     property::Property,
     text::{labelled, named, time},
@@ -63,6 +63,11 @@ struct Sum {
 impl Checker for FifoQueue {
     fn name(&self) -> &'static str {
         "fifo-queue"
+    }
+
+    fn on_prefix(&self) -> OnPrefix {
+        // A later dequeue may still return the element.
+        OnPrefix::AllBut(Property::LostElement)
     }
 
     fn check(&self, record: &Record, _budget: Budget) -> CheckResult {

@@ -11,7 +11,7 @@
 
 use super::Patience;
 use crate::{
-    Budget, CheckResult, Checker, Record, Remark, Rounds, Violation, WitnessOperation,
+    Budget, CheckResult, Checker, OnPrefix, Record, Remark, Rounds, Violation, WitnessOperation,
     history::{Invocation, Operation, Outcome},
     impossible::impossible_value,
     keyed::{answer, by_key, keyed},
@@ -142,6 +142,10 @@ impl<'a> Queue<'a> {
 impl Checker for Jobs {
     fn name(&self) -> &'static str {
         Jobs::NAME
+    }
+
+    fn on_prefix(&self) -> OnPrefix {
+        OnPrefix::All
     }
 
     fn check(&self, record: &Record, _budget: Budget) -> CheckResult {

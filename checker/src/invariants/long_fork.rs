@@ -12,7 +12,7 @@
 
 use crate::history::{Operation, Outcome};
 use crate::{
-    Budget, CheckResult, Checker, Record, Violation, WitnessOperation, impossible::impossible_value,
+    Budget, CheckResult, Checker, OnPrefix, Record, Violation, WitnessOperation, impossible::impossible_value,
     property::Property, text::time, values::value_text,
 };
 use serde_json::Value;
@@ -52,6 +52,10 @@ impl Read<'_> {
 impl Checker for LongFork {
     fn name(&self) -> &'static str {
         "long-fork"
+    }
+
+    fn on_prefix(&self) -> OnPrefix {
+        OnPrefix::All
     }
 
     fn check(&self, record: &Record, _budget: Budget) -> CheckResult {

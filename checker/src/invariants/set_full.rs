@@ -16,7 +16,7 @@
 
 use crate::history::{EventIndex, Operation, Outcome};
 use crate::{
-    Budget, CheckResult, Checker, Record, Verdict, Violation, WitnessOperation,
+    Budget, CheckResult, Checker, OnPrefix, Record, Verdict, Violation, WitnessOperation,
     impossible::impossible_value,
     keyed::{answer, by_key},
     property::Property,
@@ -51,6 +51,11 @@ struct Sum {
 impl Checker for SetFull {
     fn name(&self) -> &'static str {
         "set-full"
+    }
+
+    fn on_prefix(&self) -> OnPrefix {
+        // A later read may still show the element.
+        OnPrefix::AllBut(Property::LostElement)
     }
 
     fn check(&self, record: &Record, _budget: Budget) -> CheckResult {

@@ -4,7 +4,7 @@
 
 use crate::history::{Operation, Outcome};
 use crate::{
-    Budget, CheckResult, Checker, Record, Violation, WitnessOperation, property::Property, text::time,
+    Budget, CheckResult, Checker, OnPrefix, Record, Violation, WitnessOperation, property::Property, text::time,
     values::value_text,
 };
 use rustc_hash::FxHashMap;
@@ -17,6 +17,10 @@ pub struct UniqueIds;
 impl Checker for UniqueIds {
     fn name(&self) -> &'static str {
         "unique-ids"
+    }
+
+    fn on_prefix(&self) -> OnPrefix {
+        OnPrefix::All
     }
 
     fn check(&self, record: &Record, _budget: Budget) -> CheckResult {

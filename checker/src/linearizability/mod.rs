@@ -40,7 +40,7 @@ pub use search::{Found, search};
 pub use specification::{Call, Specification, check};
 
 use crate::{
-    Budget, CheckResult, Checker, Record, Verdict,
+    Budget, CheckResult, Checker, OnPrefix, Record, Verdict,
     objects::{AppendList, CasRegister, Counter, MultiRegister, Mutex, Object, ObjectKind, Queue, Set, Text},
 };
 use crate::{history::Operation, parallel};
@@ -79,6 +79,10 @@ pub struct Linearizability {
 impl Checker for Linearizability {
     fn name(&self) -> &'static str {
         "linearizability"
+    }
+
+    fn on_prefix(&self) -> OnPrefix {
+        OnPrefix::All
     }
 
     fn check(&self, record: &Record, budget: Budget) -> CheckResult {

@@ -11,7 +11,7 @@ use super::{
     object_history::{ObjectHistory, Step},
 };
 use crate::{
-    Budget, CheckResult, Checker, Linearizability, Record, Remark, Rounds, Violation,
+    Budget, CheckResult, Checker, Linearizability, OnPrefix, Record, Remark, Rounds, Violation,
     access::{Kind, accesses},
     history::{EventIndex, Invocation, Operation},
     keyed::by_key,
@@ -121,6 +121,10 @@ fn shortfall<O: Replicated>(history: &ObjectHistory<'_, O>, reads: &[&Step<'_, O
 impl Checker for Eventual {
     fn name(&self) -> &'static str {
         Eventual::NAME
+    }
+
+    fn on_prefix(&self) -> OnPrefix {
+        OnPrefix::All
     }
 
     fn check(&self, record: &Record, budget: Budget) -> CheckResult {

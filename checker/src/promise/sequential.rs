@@ -10,7 +10,7 @@ mod search;
 
 use super::object_history::ObjectHistory;
 use crate::{
-    Budget, CheckResult, Checker, Linearizability, Record,
+    Budget, CheckResult, Checker, Linearizability, OnPrefix, Record,
     keyed::by_key,
     linearizability::KeyVerdict,
     objects::{CasRegister, Model, ObjectKind},
@@ -93,6 +93,10 @@ impl Sequential {
 impl Checker for Sequential {
     fn name(&self) -> &'static str {
         Sequential::NAME
+    }
+
+    fn on_prefix(&self) -> OnPrefix {
+        OnPrefix::All
     }
 
     fn check(&self, record: &Record, budget: Budget) -> CheckResult {

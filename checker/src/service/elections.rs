@@ -8,7 +8,7 @@
 
 use crate::history::Fault;
 use crate::history::trace::{Role, TraceEventKind};
-use crate::{Budget, CheckResult, Checker, Record, Verdict, Violation, Witness, WitnessEvent, text::listed};
+use crate::{Budget, CheckResult, Checker, OnPrefix, Record, Verdict, Violation, Witness, WitnessEvent, text::listed};
 use std::collections::BTreeMap;
 
 pub const NAME: &str = "elections";
@@ -29,6 +29,10 @@ pub struct ElectionsRule {
 impl Checker for ElectionsRule {
     fn name(&self) -> &'static str {
         NAME
+    }
+
+    fn on_prefix(&self) -> OnPrefix {
+        OnPrefix::All
     }
 
     fn check(&self, record: &Record, _budget: Budget) -> CheckResult {

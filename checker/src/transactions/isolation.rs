@@ -1,7 +1,7 @@
 //! Judges transactions by a model that may be weaker than strict serializability.
 
 use super::{KeyType, Model, checked, judge_by};
-use crate::{Budget, CheckResult, Checker, Record, sessions::sessions};
+use crate::{Budget, CheckResult, Checker, OnPrefix, Record, sessions::sessions};
 
 /// The checker for transactions that promise a model. Anomalies that the model allows are only counted.
 #[derive(Clone, Copy, Debug)]
@@ -16,6 +16,10 @@ pub struct Isolation {
 impl Checker for Isolation {
     fn name(&self) -> &'static str {
         super::NAME
+    }
+
+    fn on_prefix(&self) -> OnPrefix {
+        OnPrefix::All
     }
 
     fn check(&self, record: &Record, budget: Budget) -> CheckResult {

@@ -40,7 +40,7 @@ pub use isolation::Isolation;
 pub use key_type::KeyType;
 pub use reading::read;
 
-use super::{Budget, CheckResult, Checker, Record, Verdict, verdict::CONTRADICTIONS};
+use super::{Budget, CheckResult, Checker, OnPrefix, Record, Verdict, verdict::CONTRADICTIONS};
 use crate::history::Outcome;
 use crate::ordering::{INCOMPLETE, Steps};
 use anomaly::Anomaly;
@@ -324,6 +324,10 @@ fn forbidden_cycle(
 impl Checker for Transactions {
     fn name(&self) -> &'static str {
         NAME
+    }
+
+    fn on_prefix(&self) -> OnPrefix {
+        OnPrefix::All
     }
 
     fn check(&self, record: &Record, budget: Budget) -> CheckResult {

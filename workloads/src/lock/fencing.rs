@@ -17,7 +17,8 @@ use super::{ACQUIRE, APPEND, DRAW, READ, RELEASE, token};
 use std::collections::BTreeMap;
 use whitewater_model::{
     checker::{
-        Budget, CheckResult, Checker, Record, Violation, Witness, WitnessOperation, WitnessOrder, property::Property,
+        Budget, CheckResult, Checker, OnPrefix, Record, Violation, Witness, WitnessOperation, WitnessOrder,
+        property::Property,
     },
     history::{Operation, Outcome},
 };
@@ -31,6 +32,10 @@ pub struct Fencing;
 impl Checker for Fencing {
     fn name(&self) -> &'static str {
         "fencing"
+    }
+
+    fn on_prefix(&self) -> OnPrefix {
+        OnPrefix::All
     }
 
     fn check(&self, record: &Record, _budget: Budget) -> CheckResult {

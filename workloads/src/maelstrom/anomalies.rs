@@ -2,7 +2,7 @@
 
 use whitewater_model::{
     checker::{
-        Budget, CheckResult, Checker, Record, Remark, Rounds, Transactions, Verdict, Violation, Witness,
+        Budget, CheckResult, Checker, OnPrefix, Record, Remark, Rounds, Transactions, Verdict, Violation, Witness,
         judge::ALLOWED, transactions::KeyType,
     },
     generator::Invocation,
@@ -22,6 +22,10 @@ fn allowed(anomaly: &str) -> String {
 impl Checker for Forbidding {
     fn name(&self) -> &'static str {
         self.checker.name()
+    }
+
+    fn on_prefix(&self) -> OnPrefix {
+        self.checker.on_prefix()
     }
 
     fn check(&self, record: &Record, budget: Budget) -> CheckResult {

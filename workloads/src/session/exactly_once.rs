@@ -12,7 +12,7 @@
 use serde_json::Value;
 use std::collections::{BTreeMap, btree_map::Entry};
 use whitewater_model::{
-    checker::{Budget, CheckResult, Checker, Record, Violation, Witness, WitnessOperation, WitnessOrder},
+    checker::{Budget, CheckResult, Checker, OnPrefix, Record, Violation, Witness, WitnessOperation, WitnessOrder},
     history::{EventIndex, Operation, Outcome},
 };
 
@@ -23,6 +23,10 @@ pub struct ExactlyOnce;
 impl Checker for ExactlyOnce {
     fn name(&self) -> &'static str {
         "exactly-once"
+    }
+
+    fn on_prefix(&self) -> OnPrefix {
+        OnPrefix::All
     }
 
     fn check(&self, record: &Record, _budget: Budget) -> CheckResult {

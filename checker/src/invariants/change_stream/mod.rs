@@ -16,7 +16,7 @@ mod stalls;
 mod stream;
 
 use super::Patience;
-use crate::{Budget, CheckResult, Checker, Record, Remark, Rounds, history::Invocation, promise::Ending};
+use crate::{Budget, CheckResult, Checker, OnPrefix, Record, Remark, Rounds, history::Invocation, promise::Ending};
 use missing::Missing;
 use rules::Judged;
 use serde_json::json;
@@ -69,6 +69,11 @@ impl ChangeStream {
 impl Checker for ChangeStream {
     fn name(&self) -> &'static str {
         ChangeStream::NAME
+    }
+
+    fn on_prefix(&self) -> OnPrefix {
+        // A later watch may still get the change.
+        OnPrefix::AllBut(crate::property::Property::UndeliveredChange)
     }
 
     fn check(&self, record: &Record, _budget: Budget) -> CheckResult {

@@ -13,7 +13,7 @@ mod rules;
 
 use super::Patience;
 use crate::{
-    Budget, CheckResult, Checker, Record, Remark, Rounds, Violation,
+    Budget, CheckResult, Checker, OnPrefix, Record, Remark, Rounds, Violation,
     history::{Invocation, Outcome},
     keyed::by_key,
     promise::Ending,
@@ -61,6 +61,10 @@ impl Leases {
 impl Checker for Leases {
     fn name(&self) -> &'static str {
         Leases::NAME
+    }
+
+    fn on_prefix(&self) -> OnPrefix {
+        OnPrefix::All
     }
 
     fn check(&self, record: &Record, _budget: Budget) -> CheckResult {

@@ -12,7 +12,7 @@ mod log;
 mod rules;
 
 use crate::{
-    Budget, CheckResult, Checker, Record, Remark, Rounds, Violation, history::Invocation, promise::Ending,
+    Budget, CheckResult, Checker, OnPrefix, Record, Remark, Rounds, Violation, history::Invocation, promise::Ending,
     property::Property, remark::Survivor,
 };
 use log::{COMMIT, LIST, SEND};
@@ -67,6 +67,10 @@ impl MessageLog {
 impl Checker for MessageLog {
     fn name(&self) -> &'static str {
         MessageLog::NAME
+    }
+
+    fn on_prefix(&self) -> OnPrefix {
+        OnPrefix::All
     }
 
     fn check(&self, record: &Record, _budget: Budget) -> CheckResult {

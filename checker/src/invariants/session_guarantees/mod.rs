@@ -19,7 +19,7 @@ mod lives;
 use super::versions::{self, Access, Seen};
 use crate::history::Operation;
 use crate::{
-    Budget, CheckResult, Checker, Record, Violation, WitnessOperation,
+    Budget, CheckResult, Checker, OnPrefix, Record, Violation, WitnessOperation,
     property::Property,
     text::{named, time},
     values::value_text,
@@ -57,6 +57,10 @@ type Session<'a> = (u64, Option<(&'a str, usize)>);
 impl Checker for SessionGuarantees {
     fn name(&self) -> &'static str {
         NAME
+    }
+
+    fn on_prefix(&self) -> OnPrefix {
+        OnPrefix::All
     }
 
     fn check(&self, record: &Record, _budget: Budget) -> CheckResult {

@@ -6,7 +6,7 @@
 
 use super::{Element, Queue, lost, queues, unexpected};
 use crate::{
-    Budget, CheckResult, Checker, FifoQueue, Record, Rounds, Violation, Witness, WitnessOperation,
+    Budget, CheckResult, Checker, FifoQueue, OnPrefix, Record, Rounds, Violation, Witness, WitnessOperation,
     history::{Invocation, Operation},
     impossible::impossible_value,
     promise::Ending,
@@ -85,6 +85,10 @@ impl<'a> Queue<'a> {
 impl Checker for AtLeastOnce {
     fn name(&self) -> &'static str {
         AtLeastOnce::NAME
+    }
+
+    fn on_prefix(&self) -> OnPrefix {
+        OnPrefix::All
     }
 
     fn check(&self, record: &Record, budget: Budget) -> CheckResult {

@@ -56,6 +56,17 @@ impl Gap {
         Gap::new(GapKind::Skipped { topic }, Weight::Remark, sentence)
     }
 
+    /// Creates the gap of a limit or a check that the user has asked for. The run then proves nothing.
+    pub fn not_judged(check: &str, reason: &str) -> Gap {
+        let topic = Topic::NotJudged { check: check.to_owned() };
+        Gap { weight: Weight::ProvesNothing, ..Gap::skipped(topic, &format!(": {reason}")) }
+    }
+
+    /// Returns whether other trials of a search can make up for this gap, so that its own trial still counts.
+    pub(super) fn is_closed_by_other_trials(&self) -> bool {
+        matches!(self.kind, GapKind::Faults | GapKind::Skipped { topic: Topic::NotJudged { .. } })
+    }
+
     pub(super) fn undecided(checker: &str, sentence: String) -> Gap {
         Gap::new(GapKind::Undecided { checker: checker.to_owned() }, Weight::Unknown, sentence)
     }

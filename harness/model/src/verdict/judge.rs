@@ -196,7 +196,7 @@ impl Evidence {
 
     fn obstacles(&self) -> Obstacles {
         let not_recovered = self.standing().into_iter().find(|it| it.checker == RECOVERY && !self.is_interrupted);
-        let not_judged = gaps(self, Weight::ProvesNothing).find(|gap| gap.kind != GapKind::Faults);
+        let not_judged = gaps(self, Weight::ProvesNothing).find(|gap| !gap.is_closed_by_other_trials());
         Obstacles {
             interrupted: self.is_interrupted,
             trouble: worst_trouble(self).map(|trouble| trouble.sentence.clone()),

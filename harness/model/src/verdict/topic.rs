@@ -19,6 +19,7 @@ pub enum Topic {
     ForbiddenLineAtFinalStop,
     LastRaftMessages,
     RaftRules { kind: String },
+    NotJudged { check: String },
     ExcusedNode { rule: Rule },
     ExcusedCommand { rule: Rule },
     ExcusedTests { command: String },
@@ -28,6 +29,16 @@ pub enum Topic {
     StalledCommand { command: String, has_succeeded: bool, stall: Stall },
     // Only stored files have such a topic. It is shown and counted, and decides nothing.
     Retired { sentence: String },
+}
+
+impl Topic {
+    /// Returns the checker or the command that the user has asked for, if this topic says that a run has left it out.
+    pub fn requested_check(&self) -> Option<&str> {
+        match self {
+            Topic::NotJudged { check } | Topic::FinallyNotRun { command: check } => Some(check),
+            _ => None,
+        }
+    }
 }
 
 impl fmt::Display for Topic {
@@ -47,6 +58,7 @@ impl fmt::Display for Topic {
             }
             Topic::LastRaftMessages => &format!("{RAFT_MESSAGES} did not check the last traffic"),
             Topic::RaftRules { kind } => &format!("{RAFT_MESSAGES} did not check {}", kind.replace('-', " ")),
+            Topic::NotJudged { check } => &format!("the check `{check}` was asked for, but not judged"),
             Topic::ExcusedNode { rule } => &format!("the rule `{rule}` excused a node that ended {}", rule.condition()),
             Topic::ExcusedCommand { rule } => {
                 &format!("the rule `{rule}` excused a command that ended {}", rule.condition())

@@ -55,6 +55,7 @@ impl Search<'_> {
         let decisions = judge(&task, &facts);
         // The scheduler forgets the source of a trial when it learns from it.
         let source = self.finder_of(&task, &proposal.test);
+        self.state.gaps.note_reasons(&evidence);
         self.count_decisions(&task, &finished, &decisions)?;
         self.state.trial_warnings.add(&evidence.warnings);
         for report in &evidence.printed {
@@ -181,6 +182,9 @@ impl Search<'_> {
         }
         for (name, result) in &results.checkers {
             *state.judged_by.entry(name.clone()).or_default() += u64::from(is_judged(result));
+        }
+        if proposal.test.commands.is_some() {
+            state.started_commands.extend(results.stats.operations.keys().cloned());
         }
         state.coverage.add_trial(&proposal.faults, results, now_s);
     }

@@ -70,6 +70,12 @@ impl Space {
         Ok(Space { id, profile: system.profile(&usual), planner: planner.into(), usual, system, workloads, kinds })
     }
 
+    /// Returns whether a trial may end at its first failure. A known line in a log would end each trial before its faults,
+    /// and too many elections are confirmed with all faults of their trial.
+    pub(super) fn allows_fail_fast(&self) -> bool {
+        !self.system.spec().log_rules.has_violations() && self.usual.elections_max.is_none()
+    }
+
     pub(super) fn is_free(&self, setting: &str) -> bool {
         self.planner.is_free(setting)
     }

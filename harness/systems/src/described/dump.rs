@@ -14,7 +14,7 @@ impl Node {
         let limit = self.command_limit;
         if let Some(command) = &self.description.digest {
             let errand = self.errand("digest", command, &self.values);
-            return Some(Box::pin(async move { of_bytes(&errand.run_for_bytes(limit).await?) }));
+            return Some(Box::pin(async move { Ok(of_bytes(&errand.run_for_bytes(limit).await?)) }));
         }
         let failed = |error| io::Error::other(format!("the request `dump` has failed: {error}"));
         match &client.access {
@@ -41,13 +41,12 @@ fn of_answer([revision, content]: [Value; 2]) -> Dump {
     Dump { revision, content }
 }
 
-fn of_bytes(output: &[u8]) -> io::Result<Dump> {
-    // A pipeline succeeds even if its first command fails.
+fn of_bytes(output: &[u8]) -> Dump {
     if output.trim_ascii().is_empty() {
-        return Err(io::Error::other("the command `digest` printed nothing"));
+        return Dump { revision: None, content: Value::Null };
     }
     let parts = output.utf8_chunks().map(|part| format!("{}{}", part.valid(), part.invalid().escape_ascii()));
-    Ok(of_output(&String::from_iter(parts)))
+    of_output(&String::from_iter(parts))
 }
 
 /// Each line is an entry, except for a first one such as `revision 17`.
@@ -82,10 +81,10 @@ mod tests {
     }
 
     #[test]
-    fn each_byte_counts_and_no_output_is_an_error() {
-        assert_ne!(of_bytes(b"k \xf9").ok(), of_bytes(b"k \xfa").ok());
-        assert_ne!(of_bytes(b"k a").ok(), of_bytes(b"k a ").ok());
-        assert!(of_bytes(b"\n").is_err());
+    fn each_byte_counts_and_no_output_has_no_content() {
+        assert_ne!(of_bytes(b"k \xf9"), of_bytes(b"k \xfa"));
+        assert_ne!(of_bytes(b"k a"), of_bytes(b"k a "));
+        assert!(of_bytes(b"\n").content.is_null());
     }
 
     proptest! {

@@ -36,5 +36,11 @@ pub async fn try_all(
         let SituationKind::Command(name) = situation.kind() else { return None };
         Some(if situation.count > 0 { format!("{name} {}×", situation.count) } else { format!("{name} not tried") })
     });
-    if Exit::of(&results) == Exit::Valid { Ok(Vec::from_iter(tried).join(", ")) } else { Err(results.reason) }
+    // This short run need not reach each check.
+    let lacks_only_checks = Exit::of(&results) == Exit::Nothing && results.obstacles.not_judged.is_none();
+    if Exit::of(&results) == Exit::Valid || lacks_only_checks {
+        Ok(Vec::from_iter(tried).join(", "))
+    } else {
+        Err(results.reason)
+    }
 }

@@ -83,8 +83,10 @@ pub fn judge(path: &Path, model: &Model, limits: Limits) -> Result<Summed, Strin
     {
         eprintln!("note: {}: if --model {} is a mistake, --model {other} may fit", path.display(), model.name);
     }
-    // The user may have recorded a history without reads on purpose.
-    result.counts.remove(NOT_JUDGED);
+    // A history may lack reads on purpose, unless the user has named the check that needs them.
+    if !model.is_chosen && model.promise.is_none() {
+        result.counts.remove(NOT_JUDGED);
+    }
     let result = with_remarks(result.into(), || checker.remarks(&record));
     // Freeing millions of operations one by one would take a tenth of the total time, and the program ends soon.
     std::mem::forget(record);

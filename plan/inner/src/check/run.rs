@@ -54,12 +54,17 @@ pub fn judge(path: &Path, other: Option<Promise>, limits: Limits) -> Result<Summ
         example: String::new(),
         is_decisive: false,
     });
+    // The first checker of a workload is that of its promise.
+    let of_promise = checkers.first().and_then(|checker| results.get(checker.name()));
+    let idle = of_promise.filter(|result| test.consistency.is_some() && !is_judged(result));
+    let idle = idle.map(|result| result.summary.clone());
     let kept = judged_in_the_run(&run, saved);
     let verdict = kept.values().fold(verdict, |worst, result| worst.max(result.verdict));
     results.extend(kept);
     let untested = untested_operations(&record, &test).into_iter().find(|(_, is_decisive)| *is_decisive);
+    let untested = untested.map(|(sentence, _)| sentence).or(idle);
     let result = match untested.filter(|_| served && verdict == Verdict::Valid) {
-        Some((sentence, _)) => CheckResult::not_judged(sentence).into(),
+        Some(sentence) => CheckResult::not_judged(sentence).into(),
         None => confirmed(joined(verdict, results), served),
     };
     let remarks = || {

@@ -72,7 +72,7 @@ pub(crate) async fn collect(
 /// Returns the first failure so far.
 pub(crate) fn failure(cluster: &Cluster, clock: Clock) -> Option<String> {
     let first = cluster.assertions()?.so_far().judge(&[], clock.epoch())?.violations.into_iter().next()?;
-    Some(format!("{}: {}", assertions::NAME, first.summary))
+    Some(first.summary)
 }
 
 pub(crate) fn judge(all: &Assertions, record: &Record) -> Option<Judged> {

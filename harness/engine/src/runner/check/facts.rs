@@ -8,7 +8,12 @@ use crate::{
     history::Fault,
     launch::MissingModule,
     net::{ProxyCost, Traffic},
-    runner::{Clock, watch::Scans, workload::actors::CommandEnds},
+    runner::{
+        Clock,
+        recovery::digests::Digests,
+        watch::Scans,
+        workload::{actors::CommandEnds, early::EarlyStop},
+    },
     store::{Recorded, RunDir},
     system::{LogRules, Profile},
     test::RunSpec,
@@ -37,6 +42,8 @@ pub(crate) struct Progress {
     pub(crate) not_recovered: Option<String>,
     pub(crate) gaps: Vec<Gap>,
     pub(crate) aftermath: Option<Aftermath>,
+    pub(crate) early_stop: Option<EarlyStop>,
+    pub(crate) digests: Digests,
     pub(crate) replicas: Option<CheckResult>,
     pub(crate) own_check: Option<CheckResult>,
 }

@@ -1,12 +1,12 @@
 //! Runs all checks on the facts of a run, and collects their evidence. [`crate::verdict`] turns that into the verdict.
 
-use super::{assertions, crashes, facts::Facts, gaps, logs, network, record::of_history, traffic, warnings};
+use super::{assertions, crashes, facts::Facts, gaps, logs, network, record::of_history, requested, traffic, warnings};
 use crate::{
     checker::{
         self, AvailabilityRule, Budget, CheckResult, Checker, ElectionsRule, Record, Results, Situation, Stats,
         Verdict, raft_messages, raft_safety,
     },
-    runner::workload::{actors::kind_of, roles::ReportedElections, traces::Traces},
+    runner::workload::{actors::kind_of, early, roles::ReportedElections, traces::Traces},
     store::RunDir,
     test::{Commands, Test},
     verdict::{Accusation, Evidence, Judged, LOGS, NETWORK, OWN_CHECK, PROCESSES, RECORD},
@@ -60,6 +60,8 @@ pub(crate) fn judge(mut facts: Facts) -> (Results, Evidence) {
     evidence.gaps.splice(0..0, gaps::of_operations(&facts, &record, &checkers, unseen));
     let is_undisturbed = evidence.accusations.is_empty() && evidence.troubles.is_empty() && !facts.interrupted;
     evidence.gaps.extend(gaps::of_faults(&facts, &record, &coverage, is_undisturbed));
+    evidence.gaps.extend(requested::gaps(&facts, &checkers));
+    evidence.gaps.extend(early::gap(&facts.sources.test, facts.progress.early_stop.as_ref(), &evidence));
 
     let mut results = results(facts, &record, checkers, coverage);
     results.warnings.extend(evidence.printed.iter().map(|printed| printed.sentence.clone()));

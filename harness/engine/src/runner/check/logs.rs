@@ -71,20 +71,7 @@ struct Matches {
 
 /// Returns the result if the rules have violations, and adds the crashes that are only shown to the evidence.
 pub(crate) fn judge(rules: &LogRules, run: &RunDir, nodes: &[String], evidence: &mut Evidence) -> Option<Judged> {
-    let (mut all, mut lines, mut unread) = (BTreeMap::new(), 0, None);
-    for node in nodes {
-        let mut files: Vec<_> =
-            fs::read_dir(run.node(node)).into_iter().flatten().flatten().map(|it| it.path()).collect();
-        files.retain(|file| [run.node_stdout(node), run.node_stderr(node)].iter().any(|main| is_output(file, main)));
-        files.sort();
-        for file in files {
-            let name = file.strip_prefix(run.path()).unwrap_or(&file).display().to_string();
-            match search(rules, (node, &name), &file, &mut all) {
-                Ok(count) => lines += count,
-                Err(error) => unread = Some(format!("{name} was not searched: {error}")),
-            }
-        }
-    }
+    let Searched { all, lines, unread } = search_nodes(rules, run, nodes, LastLine::Complete);
     let mut violations = Vec::new();
     let violation = |summary, explanation| Violation {
         property: PROPERTY.to_owned(),
@@ -122,8 +109,53 @@ pub(crate) fn judge(rules: &LogRules, run: &RunDir, nodes: &[String], evidence: 
     }
     let valid = || format!("none of {lines} lines of output is a violation");
     let Judged { result, origins } = Judged::of(violations, [("lines", lines)], valid);
-    let result = result.not_judged_unless(lines > 0, "the nodes printed nothing");
+    // A runtime reports a crash on standard error, even if the program's own log goes to a file.
+    let could_fail = lines > 0 || rules.violations.is_empty();
+    let result = result.not_judged_unless(could_fail, "the nodes printed nothing, and log files are not searched");
     rules.has_violations().then_some(Judged { result, origins })
+}
+
+/// Returns the number of lines that running nodes have printed, and a sentence about one that is a violation.
+pub(crate) fn so_far(rules: &LogRules, run: &RunDir, nodes: &[String]) -> (u64, Option<String>) {
+    if !rules.has_violations() {
+        return (0, None);
+    }
+    let Searched { all, lines, .. } = search_nodes(rules, run, nodes, LastLine::MayGrow);
+    let mut forbidden = all.iter().filter(|(matched, _)| matches!(matched, LogMatch::Violation(_)));
+    (lines, forbidden.find_map(|(_, matches)| matches.found.first()).map(Found::sentence))
+}
+
+/// The meaning of a last line without a line break.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum LastLine {
+    Complete,
+    /// It is left out, because its rest may make it an allowed one.
+    MayGrow,
+}
+
+struct Searched<'a> {
+    all: BTreeMap<LogMatch<'a>, Matches>,
+    lines: u64,
+    /// A sentence about a file that could not be read.
+    unread: Option<String>,
+}
+
+fn search_nodes<'a>(rules: &'a LogRules, run: &RunDir, nodes: &[String], last_line: LastLine) -> Searched<'a> {
+    let (mut all, mut lines, mut unread) = (BTreeMap::new(), 0, None);
+    for node in nodes {
+        let mut files: Vec<_> =
+            fs::read_dir(run.node(node)).into_iter().flatten().flatten().map(|it| it.path()).collect();
+        files.retain(|file| [run.node_stdout(node), run.node_stderr(node)].iter().any(|main| is_output(file, main)));
+        files.sort();
+        for file in files {
+            let name = file.strip_prefix(run.path()).unwrap_or(&file).display().to_string();
+            match search(rules, (node, &name), &file, last_line, &mut all) {
+                Ok(count) => lines += count,
+                Err(error) => unread = Some(format!("{name} was not searched: {error}")),
+            }
+        }
+    }
+    Searched { all, lines, unread }
 }
 
 /// Returns whether a file is this output of the main process, or the same output of another process.
@@ -136,6 +168,7 @@ fn search<'a>(
     rules: &'a LogRules,
     (node, name): (&str, &str),
     path: &Path,
+    last_line: LastLine,
     all: &mut BTreeMap<LogMatch<'a>, Matches>,
 ) -> io::Result<u64> {
     let file = File::open(path)?;
@@ -145,6 +178,9 @@ fn search<'a>(
     let (mut lines, mut facts, mut report_end) = (Vec::new(), Vec::new(), 0);
     loop {
         while lines.len() < 4 * LINES_AHEAD && (&mut file).take(LINE_BYTES_MAX).read_until(b'\n', &mut bytes)? > 0 {
+            if last_line == LastLine::MayGrow && !bytes.ends_with(b"\n") && file.fill_buf()?.is_empty() {
+                break;
+            }
             let raw = String::from_utf8_lossy(&bytes);
             let mut line = plain(&raw);
             // A pattern may have a tab or a space at its end, and colours may stand between its words.

@@ -15,6 +15,7 @@ pub(super) mod observed;
 pub(super) mod overload;
 pub(super) mod raft_messages;
 pub(super) mod record;
+mod requested;
 pub(super) mod salvage;
 pub(super) mod shown;
 pub(super) mod traffic;

@@ -1,7 +1,7 @@
 //! Adds the observations of a run to its test.
 
 use crate::{
-    history::{Outcome, Processes},
+    history::{Fault, Outcome, Processes},
     runner::{
         Clients,
         check::{facts::Progress, fail_over::Leaders},
@@ -16,21 +16,8 @@ use std::{collections::BTreeSet, time::Duration};
 impl TestRun<'_> {
     /// Returns the test with what the run has observed, so that it can be replayed and judged again.
     pub(super) fn as_observed(&self, clients: &Clients, leaders: &Leaders, progress: &Progress) -> RunSpec {
-        let announced = self.cluster.stops().into_iter().filter(|stop| stop.is_announced);
-        let time = |instant| clients.clock.time(instant);
-        let stops = announced.map(|stop| (stop.exit.node, time(stop.exit.noticed), stop.back.map_or(u64::MAX, time)));
-        let crashes = self.cluster.unexpected_exits().into_iter().map(|exit| {
-            let (node, from) = (exit.node, time(exit.noticed));
-            let restarts = progress.faults.iter().filter(|fault| {
-                fault.nodes_down.contains(&node)
-                    && matches!(fault.processes(), Processes::Killed | Processes::Restarted)
-            });
-            let back = restarts.filter_map(|fault| fault.healed).filter(|healed| *healed > from).min();
-            (node, from, back.unwrap_or(u64::MAX))
-        });
-        let stops = stops.chain(crashes);
-        let mut test =
-            self.test.with(|base| Test { clients: Some(clients.counts.observed()), stops: stops.collect(), ..base });
+        let stops = self.stops(clients, &progress.faults);
+        let mut test = self.test.with(|base| Test { clients: Some(clients.counts.observed()), stops, ..base });
         if test.is_cued() {
             let nemeses = BTreeSet::from_iter(progress.faults.iter().map(|fault| fault.nemesis.clone()));
             (test.nemesis, test.time_limit_ms) =
@@ -57,6 +44,23 @@ impl TestRun<'_> {
             ));
         }
         test
+    }
+
+    /// Returns the nodes that have stopped or crashed without a fault, with the times of the stop and of the return.
+    pub(crate) fn stops(&self, clients: &Clients, faults: &[Fault]) -> Vec<(String, u64, u64)> {
+        let announced = self.cluster.stops().into_iter().filter(|stop| stop.is_announced);
+        let time = |instant| clients.clock.time(instant);
+        let stops = announced.map(|stop| (stop.exit.node, time(stop.exit.noticed), stop.back.map_or(u64::MAX, time)));
+        let crashes = self.cluster.unexpected_exits().into_iter().map(|exit| {
+            let (node, from) = (exit.node, time(exit.noticed));
+            let restarts = faults.iter().filter(|fault| {
+                fault.nodes_down.contains(&node)
+                    && matches!(fault.processes(), Processes::Killed | Processes::Restarted)
+            });
+            let back = restarts.filter_map(|fault| fault.healed).filter(|healed| *healed > from).min();
+            (node, from, back.unwrap_or(u64::MAX))
+        });
+        stops.chain(crashes).collect()
     }
 
     pub(crate) fn revise(&self, test: &RunSpec) {

@@ -14,7 +14,7 @@ use crate::{
 /// Returns the first violation so far.
 pub(crate) fn failure(cluster: &Cluster, clock: Clock) -> Option<String> {
     let first = cluster.monitor()?.checker().judge(clock.epoch())?.violations.into_iter().next()?;
-    Some(format!("{NAME}: {}", first.summary))
+    Some(first.summary)
 }
 
 /// Returns the result, and adds what was not checked to the gaps.

@@ -34,6 +34,12 @@ pub(crate) fn of_history(test: &Test, recorded: &mut Recorded) -> Record {
         operations: std::mem::take(&mut recorded.operations),
         event_count: recorded.events,
         end: recorded.end,
+        ..of_test(test)
+    }
+}
+
+pub(crate) fn of_test(test: &Test) -> Record {
+    Record {
         nodes: test.node_names(),
         spares: test.spare_names(),
         quorums: test.quorums(),

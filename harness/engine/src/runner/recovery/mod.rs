@@ -1,6 +1,7 @@
 //! The phase of a run after the faults: the cluster has to serve again, and to show its data.
 
 pub(super) mod comeback;
+pub(super) mod digests;
 pub(super) mod final_reads;
 pub(super) mod laggards;
 pub(super) mod replicas;
@@ -62,7 +63,7 @@ impl TestRun<'_> {
             let comparison = tokio::select! {
                 biased;
                 () = told(&self.interrupt) => Default::default(),
-                comparison = replicas::compare(self.cluster, clients, is_healed) => comparison,
+                comparison = replicas::compare(self.cluster, clients, &progress.digests, is_healed) => comparison,
             };
             progress.replicas = comparison.result;
             progress.gaps.extend(comparison.gap);

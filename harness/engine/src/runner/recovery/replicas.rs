@@ -1,20 +1,23 @@
 //! Reads each node's own copy of the data after the faults, until all are equal. Clients may never see a wrong copy, because
 //! another node answers them.
 
-use super::laggards::{PATIENCE_MIN, PAUSES};
+use super::{
+    digests::Digests,
+    laggards::{PATIENCE_MIN, PAUSES},
+};
 use crate::{
     checker::{
         CheckResult, Verdict,
-        replicas::{self, Agreement, Entries, Replica},
+        replicas::{self, Agreement, Dump, Entries, Replica},
     },
-    client::DataType,
+    client::{DataType, OperationKind},
     cluster::Cluster,
     future::{join_all, within},
     runner::Clients,
     span::Span,
     verdict::{Gap, Topic},
 };
-use std::time::Duration;
+use std::{io, time::Duration};
 
 #[derive(Default)]
 pub(crate) struct Comparison {
@@ -22,6 +25,12 @@ pub(crate) struct Comparison {
     /// The sentence of a missed limit.
     pub failure: Option<String>,
     pub gap: Option<Gap>,
+}
+
+struct Answer {
+    replica: Replica,
+    /// Whether the node gave neither data nor a revision.
+    is_blank: bool,
 }
 
 /// The last answer or error of each node.
@@ -33,21 +42,34 @@ struct Round {
     is_unsupported: bool,
 }
 
-pub(crate) async fn compare(cluster: &Cluster, clients: &Clients, is_healed: bool) -> Comparison {
-    let nodes = cluster
-        .nodes()
-        .iter()
-        .filter(|node| cluster.system().capabilities().inspector.dump(cluster.spec(node)).is_some());
-    let (damaged, nodes): (Vec<_>, Vec<_>) = nodes.map(String::as_str).partition(|it| cluster.has_damaged_data(it));
+pub(super) fn nodes_with_copy(cluster: &Cluster) -> Vec<&str> {
+    let inspector = cluster.system().capabilities().inspector;
+    cluster.nodes().iter().map(String::as_str).filter(|node| inspector.dump(cluster.spec(node)).is_some()).collect()
+}
+
+pub(super) async fn dump(cluster: &Cluster, node: &str) -> io::Result<Dump> {
+    let dump = cluster.system().capabilities().inspector.dump(cluster.spec(node));
+    within(cluster.start_limit(), dump.ok_or(io::ErrorKind::Unsupported)?).await
+}
+
+pub(super) fn entries(dump: &Dump, kind: OperationKind) -> Entries {
+    let are_sets = matches!(kind.data(), DataType::Set | DataType::GrowingSet | DataType::Broadcast);
+    Entries::of(&dump.content, are_sets)
+}
+
+pub(crate) async fn compare(cluster: &Cluster, clients: &Clients, earlier: &Digests, is_healed: bool) -> Comparison {
+    let (damaged, nodes): (Vec<_>, Vec<_>) =
+        nodes_with_copy(cluster).into_iter().partition(|node| cluster.has_damaged_data(node));
     match damaged.len() + nodes.len() {
-        1 if cluster.nodes().len() > 1 => return skipped(Topic::Replicas, ": only one node has `digest` or `dump`"),
+        1 if cluster.nodes().len() > 1 => return not_compared(cluster, "only one node has `digest` or `dump`"),
+        1 if cluster.profile().has_user_probes => return skipped(Topic::Replicas, ": the test has only one node"),
         0 | 1 => return Comparison::default(),
         _ => {}
     }
     if !is_healed || nodes.len() < 2 {
-        return skipped(Topic::Replicas, ", because a fault was not undone");
+        return not_compared(cluster, "a fault was not undone");
     }
-    let mut comparison = await_agreement(cluster, clients, &nodes).await;
+    let mut comparison = await_agreement(cluster, clients, earlier, &nodes).await;
     if !damaged.is_empty() {
         comparison
             .gap
@@ -56,7 +78,7 @@ pub(crate) async fn compare(cluster: &Cluster, clients: &Clients, is_healed: boo
     comparison
 }
 
-async fn await_agreement(cluster: &Cluster, clients: &Clients, nodes: &[&str]) -> Comparison {
+async fn await_agreement(cluster: &Cluster, clients: &Clients, earlier: &Digests, nodes: &[&str]) -> Comparison {
     let recovery = Duration::from_millis(cluster.test().recovery_ms);
     // Data that has stopped changing soon after the first round has to become steady in time.
     let patience = PATIENCE_MIN.max(recovery * 3 / 2);
@@ -65,7 +87,7 @@ async fn await_agreement(cluster: &Cluster, clients: &Clients, nodes: &[&str]) -
         let is_late = cluster.now() > deadline;
         round = round.next(cluster, clients, nodes).await;
         match replicas::compare(&round.replicas, recovery.as_nanos() as u64) {
-            Agreement::Equal if round.errors.is_empty() => return equal(&round.replicas),
+            Agreement::Equal if round.errors.is_empty() => return equal(cluster, &round.replicas, earlier),
             Agreement::Diverged(pair) => return diverged(pair, &round.replicas, clients),
             _ if round.is_unsupported => return undecided(cluster, &round.errors[0]),
             _ if !is_late => cluster.sleep(pause).await,
@@ -81,32 +103,32 @@ impl Round {
     async fn next(&self, cluster: &Cluster, clients: &Clients, nodes: &[&str]) -> Round {
         let mut next = Round::default();
         let answers = join_all(nodes.iter().map(|node| self.read(cluster, clients, node))).await;
+        let are_all_blank = answers.iter().flatten().all(|answer| answer.is_blank);
         for (node, answer) in nodes.iter().zip(answers) {
-            next.is_unsupported |= answer.as_ref().is_err_and(|error| error.kind() == std::io::ErrorKind::Unsupported);
+            next.is_unsupported |= answer.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::Unsupported);
             match answer {
-                Ok(replica) => next.replicas.push(replica),
+                // A pipeline succeeds even if its first command fails.
+                Ok(answer) if answer.is_blank && !are_all_blank => {
+                    next.errors.push(format!("{node}: its `digest` or `dump` gave nothing"));
+                }
+                Ok(answer) => next.replicas.push(answer.replica),
                 Err(error) => next.errors.push(format!("{node}: {}", error.to_string().replace('\n', " "))),
             }
         }
         next
     }
 
-    async fn read(&self, cluster: &Cluster, clients: &Clients, node: &str) -> std::io::Result<Replica> {
+    async fn read(&self, cluster: &Cluster, clients: &Clients, node: &str) -> io::Result<Answer> {
         let start = clients.clock.now();
-        let dump = cluster
-            .system()
-            .capabilities()
-            .inspector
-            .dump(cluster.spec(node))
-            .ok_or(std::io::ErrorKind::Unsupported)?;
-        let dump = within(cluster.start_limit(), dump).await?;
+        let dump = dump(cluster, node).await?;
         let end = clients.clock.now();
-        let are_sets =
-            matches!(clients.workload.kind().data(), DataType::Set | DataType::GrowingSet | DataType::Broadcast);
-        let entries = Entries::of(&dump.content, are_sets);
+        let entries = entries(&dump, clients.workload.kind());
         let unchanged = self.replicas.iter().find(|last| last.node == node && last.entries == entries);
         let since = unchanged.map_or(end, |last| last.since);
-        Ok(Replica { node: node.to_owned(), revision: dump.revision, entries, start, end, since })
+        Ok(Answer {
+            is_blank: dump.revision.is_none() && dump.content.is_null(),
+            replica: Replica { node: node.to_owned(), revision: dump.revision, entries, start, end, since },
+        })
     }
 }
 
@@ -118,11 +140,25 @@ fn skipped(topic: Topic, detail: &str) -> Comparison {
     Comparison { gap: Some(Gap::skipped(topic, detail)), ..Comparison::default() }
 }
 
-fn equal(replicas: &[Replica]) -> Comparison {
-    let (nodes, entries) = (replicas.len() as u64, replicas[0].entries.count() as u64);
-    if entries == 0 {
-        return skipped(Topic::Replicas, ": no node showed any data");
+fn not_compared(cluster: &Cluster, reason: &str) -> Comparison {
+    if !cluster.profile().has_user_probes {
+        return skipped(Topic::Replicas, &format!(": {reason}"));
     }
+    Comparison { gap: Some(Gap::not_judged(replicas::NAME, reason)), ..Comparison::default() }
+}
+
+fn equal(cluster: &Cluster, replicas: &[Replica], earlier: &Digests) -> Comparison {
+    let last = &replicas[0].entries;
+    if !earlier.differ_from(last) {
+        let Some(&example) = last.beyond(&Entries::default()).first() else {
+            return not_compared(cluster, "no node showed any data");
+        };
+        if cluster.profile().has_user_probes {
+            let reason = format!("`digest` or `dump` never changed, so it may not show the data; it gave `{example}`");
+            return not_compared(cluster, &reason);
+        }
+    }
+    let (nodes, entries) = (replicas.len() as u64, last.count() as u64);
     let summary = || format!("{nodes} nodes have the same data");
     judged(CheckResult::of(Vec::new(), [("nodes", nodes), ("entries", entries)], summary))
 }
@@ -135,10 +171,7 @@ fn diverged(pair: [&Replica; 2], all: &[Replica], clients: &Clients) -> Comparis
 
 fn apart(pair: [&Replica; 2], cluster: &Cluster, patience: Duration) -> Comparison {
     if cluster.may_be_removed(&pair[1].node) {
-        return skipped(
-            Topic::SomeReplicas,
-            &format!(": {} differs, but a late request may have removed it", pair[1].node),
-        );
+        return not_compared(cluster, &format!("{} differs, but a late request may have removed it", pair[1].node));
     }
     let [one, other] = pair.map(|Replica { node, revision, .. }| match revision {
         Some(revision) => format!("{node} (revision {revision})"),

@@ -51,6 +51,7 @@ impl TestRun<'_> {
             Err(NotUp::System(sentence)) => return Ok(Some(sentence)),
             Err(NotUp::Description(sentence)) => return Err(RunError::Refused(sentence)),
         }
+        progress.digests.read_first(self.cluster, self.workload.kind()).await;
         self.prepare_actors().await
     }
 

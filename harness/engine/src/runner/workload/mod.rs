@@ -21,16 +21,13 @@ use crate::{
     history::ProcessId,
     nemesis::{self, Cue, PacedRun, PlannedFault},
     runner::{
-        Clients, Counts, Phase,
-        check::{assertions, raft_messages},
+        Clients, Counts, Phase, RunEvent,
         watch::{FaultLog, watch},
     },
     test::{Pacing, Test},
-    verdict::PROCESSES,
 };
 use actors::Work;
 use clients::told;
-use early::Early;
 use std::{
     convert::Infallible,
     future::pending,
@@ -39,16 +36,11 @@ use std::{
 };
 use tokio::{
     sync::{mpsc, watch as flag},
-    task::spawn_blocking,
     time::sleep,
 };
 
 /// The time limit of a workload that ends when its faults do, in ns.
 const UNLIMITED_NS: u64 = 365 * 24 * 3600 * 1_000_000_000;
-/// The minimum time between two searches for a violation, and the factor by which that time must exceed the duration of
-/// a search.
-const EARLY_INTERVAL: Duration = Duration::from_millis(500);
-const EARLY_PAUSE: u32 = 10;
 
 /// The state that the phases after the workload continue with.
 pub(crate) struct Worked {
@@ -157,9 +149,9 @@ impl TestRun<'_> {
                 () = after_faults => {}
                 () = told(&self.interrupt) => {}
                 _ = self.cluster.await_mistake() => {}
-                found = self.find_violation(clients) => {
-                    let now = clock.now() as f64 / 1e9;
-                    self.watchers.warn(format!("the workload was stopped after {now:.1} s because of a violation: {found}"));
+                stop = self.await_violation(clients, log) => {
+                    self.watchers.tell(&RunEvent::Warning(stop.sentence()));
+                    progress.early_stop = Some(stop);
                     abort.send_replace(true);
                 }
             }
@@ -215,6 +207,7 @@ impl TestRun<'_> {
             never = watch(self.cluster, &clients.counts, clock, log) => match never {},
             never = sightings::note(cluster, clock, log, &mut seen) => match never {},
             never = progress.load.measure(clock), if !self.test.deterministic => match never {},
+            never = progress.digests.follow(cluster, self.workload.kind(), log) => match never {},
             never = early => match never {},
             Err(error) = launch => return Err(error),
             gone = self.folders.gone() => return Err(gone),
@@ -226,42 +219,5 @@ impl TestRun<'_> {
         (progress.faults, progress.workload_end) = (faults, Some(end));
         let (generator, next_process) = worked.map_err(|error| self.history_error(error))?;
         Ok(Worked { generator, next_process, core: log.core(), healing })
-    }
-
-    /// Waits until the events so far show a violation, and describes it. Without `--fail-fast`, waits forever.
-    async fn find_violation(&self, clients: &Clients) -> String {
-        if !self.test.fail_fast {
-            pending::<Infallible>().await;
-        }
-        let new_search = || Early::new(self.test, self.run, &*self.workload, self.cluster.profile());
-        let (mut pause, mut early) = (EARLY_INTERVAL, new_search());
-        loop {
-            sleep(pause).await;
-            let begun = Instant::now();
-            let now = clients.clock.epoch() + clients.clock.now();
-            let operations = clients.history.so_far();
-            let looked = spawn_blocking(move || {
-                let found = early.look(now, operations);
-                (early, found)
-            });
-            early = match looked.await {
-                Ok((_, Some(found))) => return found,
-                Ok((early, None)) => early,
-                // The search panicked, so its state cannot be used any more.
-                Err(_) => new_search(),
-            };
-            if let Some(found) = raft_messages::failure(self.cluster, clients.clock)
-                .or_else(|| assertions::failure(self.cluster, clients.clock))
-            {
-                return found;
-            }
-            // A violation that the history or the traces show explains more than the end of a node, so they come first.
-            if let Some(exit) = self.cluster.unexpected_exits().iter().find(|exit| !exit.is_from_outside()) {
-                return format!("{PROCESSES}: {}", exit.summary());
-            }
-            // Each search takes longer as the run grows. The pause grows with it, so that the searches take only a
-            // small share of the time.
-            pause = EARLY_INTERVAL.max(begun.elapsed() * EARLY_PAUSE);
-        }
     }
 }

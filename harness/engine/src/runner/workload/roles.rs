@@ -2,7 +2,7 @@
 //! role may have been won and lost again. So the record has only some of the elections.
 
 use crate::{
-    checker::{Budget, CheckResult, Checker, ElectionsRule, NodeTrace, Record},
+    checker::{Budget, CheckResult, Checker, ElectionsRule, NodeTrace, OnPrefix, Record},
     cluster::Cluster,
     history::trace::{Role, TraceEvent, TraceEventKind},
     store::RunDir,
@@ -89,6 +89,10 @@ pub(crate) struct ReportedElections {
 impl Checker for ReportedElections {
     fn name(&self) -> &'static str {
         self.rule.name()
+    }
+
+    fn on_prefix(&self) -> OnPrefix {
+        self.rule.on_prefix()
     }
 
     fn check(&self, record: &Record, budget: Budget) -> CheckResult {

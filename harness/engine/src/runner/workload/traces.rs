@@ -5,7 +5,7 @@ use crate::{
         CheckResult, NodeTrace, RaftSafety,
         raft_safety::{Reader, TracePosition, parse_line},
     },
-    history::trace::TraceEvent,
+    history::trace::{TraceEvent, TraceEventKind},
     store::RunDir,
     test::Test,
 };
@@ -157,6 +157,18 @@ impl Traces {
             let is_absent = error.kind() == io::ErrorKind::NotFound;
             (!is_absent || !file.is_spare).then(|| format!("the trace of {} cannot be read: {error}", file.kept.node))
         })
+    }
+
+    /// Returns the lines so far that the checkers of a history need.
+    pub(crate) fn starts_and_roles(&self) -> Vec<NodeTrace> {
+        let is_needed =
+            |event: &TraceEvent| matches!(event.kind, TraceEventKind::Start { .. } | TraceEventKind::Role { .. });
+        let excerpt = |TraceFile { kept, .. }: &TraceFile| NodeTrace {
+            node: kept.node.clone(),
+            lines: kept.lines.iter().filter(|(_, event)| is_needed(event)).cloned().collect(),
+            broken: Vec::new(),
+        };
+        self.files.iter().filter(|file| file.file.is_some()).map(excerpt).collect()
     }
 
     /// Returns the kept lines of all existing traces, up to the time `until`.

@@ -1,7 +1,7 @@
 //! The checks that a search has left out, each with the number of its trials.
 
 use super::earlier;
-use crate::verdict::{Identity, Topic};
+use crate::verdict::{Evidence, GapKind, Identity, Topic};
 use serde::{Deserialize, Serialize};
 use simulator::Observations;
 use std::{collections::BTreeMap, fmt};
@@ -125,6 +125,15 @@ impl Gaps {
         }
     }
 
+    /// Keeps the reasons for which a trial has not judged the user's checks, which their topics lack. It counts no trial.
+    pub(in crate::search) fn note_reasons(&mut self, evidence: &Evidence) {
+        for gap in &evidence.gaps {
+            if let GapKind::Skipped { topic: topic @ Topic::NotJudged { .. } } = &gap.kind {
+                self.add_with_sentence(Gap::Skipped { topic: topic.clone() }, 0, gap.sentence.clone());
+            }
+        }
+    }
+
     pub(in crate::search) fn set(&mut self, gap: Gap, trials: u64) {
         self.rows.retain(|row| row.gap != gap);
         if trials > 0 {
@@ -153,6 +162,14 @@ impl Gaps {
         self.rows.iter().find_map(|row| match row.gap {
             Gap::UnconfirmedState => Some("a crash state may show a bug; give the search more time"),
             Gap::Unknown(_) => Some("the search has left out a check that this version of Whitewater does not know"),
+            _ => None,
+        })
+    }
+
+    /// Returns the checks that the user has asked for, and that some trial has left out.
+    pub(super) fn requested_checks(&self) -> impl Iterator<Item = &str> {
+        self.rows.iter().filter_map(|row| match &row.gap {
+            Gap::Skipped { topic } => topic.requested_check(),
             _ => None,
         })
     }

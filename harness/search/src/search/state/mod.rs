@@ -39,7 +39,7 @@ use crate::{
 };
 use serde::{Deserialize, Serialize};
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     io,
     path::{Path, PathBuf},
 };
@@ -146,6 +146,9 @@ pub struct State {
     /// For each checker that has run, the number of trials in which it had something to judge.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub judged_by: BTreeMap<String, u64>,
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub started_commands: BTreeSet<String>,
     /// The entries of `--accept` that match no finding.
     #[serde(default)]
     pub unused: Vec<String>,
@@ -353,6 +356,7 @@ impl State {
         self.gaps.merge(other.gaps);
         self.trial_warnings.merge(&other.trial_warnings);
         other.judged_by.into_iter().for_each(|(name, trials)| *self.judged_by.entry(name).or_default() += trials);
+        self.started_commands.extend(other.started_commands);
         self.controls.extend(other.controls);
         for doubt in other.doubts {
             self.last_doubt += 1;

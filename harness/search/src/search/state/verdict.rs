@@ -101,6 +101,15 @@ impl State {
         checks().count() > 0 && checks().all(|(_, first)| first.is_none())
     }
 
+    /// Returns whether this checker has judged a trial, or this command has run in one.
+    fn has_judged(&self, check: &str) -> bool {
+        // A stored search may know only the successes of its commands.
+        let mut situations = self.coverage.situations.iter();
+        self.judged_by.get(check).is_some_and(|trials| *trials > 0)
+            || self.started_commands.contains(check)
+            || situations.any(|(name, first)| command_of(name) == Some(check) && first.is_some())
+    }
+
     /// Returns a sentence with the budget that the search needs, if it had no time to try most of its nemeses.
     fn lack_of_time(&self) -> Option<String> {
         let nemeses = self.coverage.nemeses();
@@ -179,6 +188,10 @@ impl State {
         let missed = assertions::missed_gate(&situations).filter(|_| self.requires_assertions);
         reasons.extend(missed.map(|missed| (Exit::Gate, Reason::new(missed).with([found]))));
         reasons.extend(lack.map(|lack| (Exit::Nothing, Reason::new(lack))));
+        for check in self.gaps.requested_checks().filter(|check| !self.has_judged(check)) {
+            let sentence = format!("the check `{check}` was asked for, but judged no trial");
+            reasons.push((Exit::Nothing, Reason::new(sentence)));
+        }
         let (exit, reason) = reasons.into_iter().rev().max_by_key(|(exit, _)| *exit).expect("there is a first reason");
         (exit, reason.with(self.remarks()))
     }

@@ -131,7 +131,7 @@ impl Search<'_> {
     ) -> Result<(), Failure> {
         let space = self.variants.first();
         let test = trial(test, rounds.0, rounds.1).test.with(|base| Test {
-            fail_fast: true,
+            fail_fast: space.allows_fail_fast(),
             keep_data: space.usual.keep_data,
             ..base
         });

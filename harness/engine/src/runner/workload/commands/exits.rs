@@ -147,6 +147,8 @@ pub fn gaps(commands: &Commands, record: &Record, ends: &CommandEnds) -> Vec<Gap
             gaps.extend(unfinished(name, &starts, ends));
         } else if CommandKind::is(name, &[Finally]) && with_outcome(record, Outcome::Info).next().is_some() {
             gaps.push(Gap::skipped(Topic::FinallyNotRun { command: name.to_owned() }, ""));
+        } else if CommandKind::is(name, &[CommandKind::Anytime]) && needs_driver {
+            gaps.push(Gap::not_judged(name, "it did not run; raise --time-limit or --concurrency"));
         } else {
             untried.push(name);
         }
