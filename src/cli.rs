@@ -35,9 +35,15 @@ pub struct BaselineOptions {
     /// With --baseline: the number of runs of each program. If the new one seems to be slower, each runs N more times
     #[arg(long, value_name = "N", default_value = "5", requires = "baseline", value_parser = clap::value_parser!(u32).range(2..=1000))]
     pub times: u32,
-    /// With --baseline: end with exit code 3 if latency or the time to recover is worse by more than this, and the difference is no noise
-    #[arg(long, value_name = "PERCENT", default_value = "20%", requires = "baseline")]
-    pub max_slowdown: Percent,
+    /// With --baseline: end with exit code 3 if latency or the time to recover is worse by more than this, and the difference is no noise. If it may be noise, the exit code is 2 [default: 20%]
+    #[arg(long, value_name = "PERCENT", requires = "baseline")]
+    pub max_slowdown: Option<Percent>,
+}
+
+impl BaselineOptions {
+    pub fn limit(&self) -> Percent {
+        self.max_slowdown.unwrap_or(Percent(20.0))
+    }
 }
 
 /// A percentage, written as `20%`.

@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     Failure,
-    cli::{BaselineOptions, Format, Percent, TestCommandOptions},
+    cli::{BaselineOptions, Format, TestCommandOptions},
     exit::Exit,
     interrupt::{exit_of, is_interrupted, remember_violation},
 };
@@ -60,6 +60,7 @@ pub fn run(options: &TestCommandOptions) -> Result<Exit, Failure> {
         sides.insert(0, (OLD, whitewater_plan::with_baseline(&first, baseline).map_err(Failure::bad_input)?));
     }
     enter_network(first.network)?;
+    whitewater_plan::no_effect::warn(&options.test, &[&first]);
     let out = folder(&first.out, "baseline")?;
     for (side, options) in &mut sides {
         options.out = Some(out.join(SIDES[*side]));
@@ -69,7 +70,7 @@ pub fn run(options: &TestCommandOptions) -> Result<Exit, Failure> {
     let mut pairs =
         Pairs { planner, options, sides, seed: first.seed, proposed: 0, ended: 0, measured, worst: Exit::Valid };
     series(Keep::FailuresAndResults, 2)?.run(&mut pairs)?;
-    conclude(&pairs.comparison(), options.max_slowdown, is_fair, pairs.worst, format).map(exit_of)
+    conclude(&pairs.comparison(), options, is_fair, pairs.worst, format).map(exit_of)
 }
 
 impl Pairs<'_> {
@@ -88,7 +89,7 @@ impl Strategy for Pairs<'_> {
             return Ok(None);
         }
         if place == 0 && pair > 0 && pair % times == 0 {
-            if sides == 1 || self.comparison().slowdowns(self.options.max_slowdown.share()).next().is_none() {
+            if sides == 1 || [Exit::Valid, Exit::Nothing].contains(&speed(&self.comparison(), self.options, true)) {
                 return Ok(None);
             }
             eprintln!("the new program seems to be slower: both run {times} times again");
@@ -120,24 +121,38 @@ impl Strategy for Pairs<'_> {
     }
 }
 
-/// Prints the differences, and returns the outcome. Compared with earlier runs, a slower program is only a warning,
-/// because the machine may have changed.
+/// Returns the verdict on the speed. Earlier runs cannot prove a slowdown, because the machine may have changed. They give
+/// only a warning, unless the user has named a limit.
+fn speed(comparison: &Comparison, options: &BaselineOptions, is_fair: bool) -> Exit {
+    let limit = options.limit().share();
+    let is_slower = comparison.slowdowns(limit).next().is_some();
+    let may_be_slower = is_slower || !comparison.undecided(limit).is_empty();
+    if is_slower && is_fair {
+        Exit::Gate
+    } else if !comparison.has_latency() {
+        Exit::Nothing
+    } else if may_be_slower && (is_fair || options.max_slowdown.is_some()) {
+        Exit::Unknown
+    } else {
+        Exit::Valid
+    }
+}
+
+/// Prints the differences, and returns the outcome.
 fn conclude(
     comparison: &Comparison,
-    limit: Percent,
+    options: &BaselineOptions,
     is_fair: bool,
     worst: Exit,
     format: Format,
 ) -> Result<Exit, Failure> {
+    let limit = options.limit();
+    let undecided = comparison.undecided(limit.share());
     let slowdowns = comparison.slowdowns(limit.share());
     let slowdowns: Vec<String> = slowdowns
         .map(|row| format!("{} {} %, and --max-slowdown allows {limit}", row.measure, percent(row.difference.ratio)))
         .collect();
-    let speed = match (slowdowns.is_empty(), comparison.has_latency()) {
-        (false, _) if is_fair => Exit::Gate,
-        (_, false) => Exit::Nothing,
-        (_, true) => Exit::Valid,
-    };
+    let speed = speed(comparison, options, is_fair);
     let exit = worst.max(speed);
     if !is_fair {
         for slowdown in &slowdowns {
@@ -146,18 +161,53 @@ fn conclude(
     }
     match format {
         Format::Json => {
-            let result = json!({"comparison": comparison, "slowdowns": slowdowns, "exit": exit});
+            let result =
+                json!({"comparison": comparison, "slowdowns": slowdowns, "undecided": undecided, "exit": exit});
             print(&result.to_string());
         }
         Format::Human => {
             let verdict = match speed {
                 Exit::Nothing => "– nothing to compare: no operation succeeded outside faults on both sides".to_owned(),
                 Exit::Gate => format!("✗ slower: {}", slowdowns.join("; ")),
-                _ if slowdowns.is_empty() => format!("✓ not slower by more than {limit}, as far as these runs show"),
-                _ => format!("? slower than the earlier runs: {}", slowdowns.join("; ")),
+                _ if !slowdowns.is_empty() => format!("? slower than the earlier runs: {}", slowdowns.join("; ")),
+                _ if !undecided.is_empty() => {
+                    format!("? the limit of {limit} was not judged: {}", undecided.join("; "))
+                }
+                _ => format!("✓ not slower by more than {limit}, as far as these runs show"),
             };
             print(&format!("{}\n{}", comparison.text(SIDES), beside("", &verdict)));
         }
     }
     Ok(exit)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use whitewater_model::{checker::Performance, test::Test};
+
+    /// Returns runs with these latencies of writes, of which 0 means that none succeeded.
+    fn runs(writes_ms: [f64; 3], recovery_ms: Option<f64>) -> [MeasuredRun; 3] {
+        writes_ms.map(|write_ms| {
+            let latency_ms = [("read".to_owned(), 1.0), ("write".to_owned(), write_ms)].into();
+            MeasuredRun::new(Test::example(), 100.0, &Performance { latency_ms, recovery_ms })
+        })
+    }
+
+    fn verdict(new: &[MeasuredRun], limit: Option<&str>, is_fair: bool) -> Exit {
+        let max_slowdown = limit.map(|text| text.parse().expect("a percentage"));
+        let options = BaselineOptions { baseline: Vec::new(), times: 3, max_slowdown };
+        speed(&Comparison::of(&runs([10.0; 3], None), new), &options, is_fair)
+    }
+
+    #[test]
+    fn a_limit_on_the_slowdown_that_was_not_judged_is_not_kept() {
+        let slower = runs([20.0, 21.0, 22.0], None);
+        assert_eq!(verdict(&runs([7.0, 10.0, 15.0], None), None, true), Exit::Valid);
+        assert_eq!(verdict(&slower, None, true), Exit::Gate);
+        assert_eq!(verdict(&runs([9.0, 30.0, 90.0], None), None, true), Exit::Unknown, "noise");
+        assert_eq!(verdict(&runs([0.0; 3], None), None, true), Exit::Unknown, "no write succeeds");
+        assert_eq!(verdict(&runs([10.0; 3], Some(900.0)), None, true), Exit::Unknown, "new outages");
+        assert_eq!([None, Some("20%")].map(|limit| verdict(&slower, limit, false)), [Exit::Valid, Exit::Unknown]);
+    }
 }

@@ -17,7 +17,7 @@ use whitewater_engine::system::missing;
 use whitewater_model::words::plural;
 use whitewater_plan::{Options, TestOptions, config::Span, registry};
 use whitewater_search::{
-    search::{self, Limits, Listener, Search, State},
+    search::{self, Limits, Listener, Search, Space, State},
     series::{Keep, Slice},
 };
 
@@ -116,6 +116,12 @@ pub fn search(options: &SearchOptions) -> Result<(State, PathBuf), Failure> {
         (Err(_), Some(simulated)) => (simulated, None),
         (entered, simulated) => entered.map(|()| (&variants, simulated.as_ref()))?,
     };
+    let spaces = variants.spaces.iter().chain(simulated.iter().flat_map(|variants| &variants.spaces));
+    let widest = Vec::from_iter(spaces.flat_map(Space::widest_tests));
+    whitewater_plan::no_effect::warn(&given, &Vec::from_iter(&widest));
+    if given.seed.is_some_and(|seed| seed != state.seed) {
+        eprintln!("warning: --seed has no effect with --resume: the search keeps its seed {}", state.seed);
+    }
     let folder = options.resume.clone().map_or_else(|| folder(&usual.out, "search"), Ok)?;
     let limits = Limits { time: options.budget.0, trials: options.trials, jobs: options.jobs.map(usize::from) };
     let mut search = Search::new(variants, accepted.unwrap_or_default(), (state, folder.clone()), limits, &Terminal)?;

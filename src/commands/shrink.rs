@@ -78,6 +78,7 @@ fn prepare(options: &ShrinkOptions) -> Result<(Shrinking, String), String> {
     let name = format!("{}-shrunk", recorded.folder.file_name().unwrap_or_default().display());
     let mut shrinking = shrinking_of(recorded, options.system.as_deref(), options.property.as_deref())?;
     shrinking.test.file_system = options.file_system.unwrap_or(shrinking.test.file_system);
+    whitewater_plan::no_effect::warn_of_file_system(options.file_system, &shrinking.test);
     shrinking.budget = options.budget.map_or(shrinking.budget, |Span(budget)| budget);
     shrinking.jobs = options.jobs.map(usize::from).or(shrinking.jobs);
     Ok((shrinking, name))

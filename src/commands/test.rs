@@ -24,6 +24,7 @@ pub fn run(options: &TestCommandOptions) -> Result<Exit, Failure> {
     }
     writable(&test)?;
     enter_world(&test)?;
+    whitewater_plan::no_effect::warn(&options.test, &[&test]);
     let ended = interruptible(async |interrupt| Ok(Program { shows_tests: true }.run(test, plan, interrupt).await))?;
     let (results, run) = ended.map_err(|(exit, text)| Failure { exit, text })?;
     let exit = Exit::of(&results);

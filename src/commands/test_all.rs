@@ -21,6 +21,7 @@ pub fn run(options: &TestAllOptions) -> Result<Exit, Failure> {
     let total = all.len();
     let mut cells = options.slice.select(all).map_err(Failure::bad_input)?;
     enter_world(&cells[0].test)?;
+    whitewater_plan::no_effect::warn(&options.test, &Vec::from_iter(cells.iter().map(|cell| &cell.test)));
     // The runs have a folder of their own, so that `compare` can read them as one group.
     let out = folder(&cells[0].test.out, "test-all")?;
     cells.iter_mut().for_each(|cell| cell.test.out.clone_from(&out));

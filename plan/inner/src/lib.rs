@@ -15,6 +15,7 @@ pub mod fault_words;
 pub mod maelstrom;
 mod matrix;
 mod moved;
+pub mod no_effect;
 mod options;
 mod planner;
 mod planning;

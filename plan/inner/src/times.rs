@@ -7,7 +7,7 @@ use whitewater_model::test::Pacing;
 
 /// The defaults for the own store. No other system gets less.
 pub const TIME_LIMIT: Duration = Duration::from_secs(20);
-const NEMESIS_INTERVAL: Duration = Duration::from_millis(1500);
+pub(crate) const NEMESIS_INTERVAL: Duration = Duration::from_millis(1500);
 const OPERATION_TIMEOUT: Duration = Duration::from_secs(1);
 const RECOVERY: Duration = Duration::from_secs(10);
 /// The number of intervals that should fit into a time limit that the user has chosen.

@@ -37,6 +37,9 @@ pub fn run(options: &ExplainOptions) -> Result<Exit, Failure> {
         return explainer.show_payloads(options).map(|()| Exit::Valid);
     }
     let mut explanation = explainer.read()?;
+    if explainer.budget.is_some_and(|budget| !budget.is_zero()) && !explainer.run.simulation().exists() {
+        eprintln!("warning: --budget has no effect here: only a deterministic run is replayed");
+    }
     if explainer.budget != Some(Duration::ZERO) {
         match explainer.investigate(&mut explanation) {
             Ok(()) => {}

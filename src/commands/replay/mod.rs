@@ -54,6 +54,7 @@ pub fn run(options: &ReplayOptions) -> Result<Exit, Failure> {
         return stop::run((test, plan), &recorded, time);
     }
     enter_world(&test)?;
+    whitewater_plan::no_effect::warn_of_file_system(options.file_system, &test);
     let earlier =
         is_same.then(|| Record::read(&RunDir::new(&recorded.folder))).transpose().map_err(Failure::bad_input)?;
     let mut series = Program { shows_tests: true }.series(Keep::All)?;

@@ -110,6 +110,14 @@ impl Need {
     }
 }
 
+impl FaultKind {
+    /// Returns whether the file system of a test decides what such a fault loses.
+    #[doc(hidden)]
+    pub fn follows_file_system(&self, system: &dyn System, test: &RunSpec) -> bool {
+        (self.needs == Need::Power || self.traits.loses_unsynced) && Need::ServedDisk.is_met(system, test)
+    }
+}
+
 /// Returns the usual families of which this system can have faults.
 pub fn suitable(system: &dyn System) -> Vec<&'static Family> {
     let profile = Profile::flags_of(system);

@@ -76,6 +76,15 @@ impl Space {
         !self.system.spec().log_rules.has_violations() && self.usual.elections_max.is_none()
     }
 
+    /// Returns a test for each workload, with all nemeses that a trial may have.
+    #[doc(hidden)]
+    pub fn widest_tests(&self) -> Vec<RunSpec> {
+        let nemesis = Vec::from_iter(self.kinds.iter().map(|kind| kind.family().name.to_owned()));
+        let with_workload =
+            |name: &String| self.usual.with(|base| Test { workload: name.clone(), nemesis: nemesis.clone(), ..base });
+        self.workloads.iter().map(with_workload).collect()
+    }
+
     pub(super) fn is_free(&self, setting: &str) -> bool {
         self.planner.is_free(setting)
     }

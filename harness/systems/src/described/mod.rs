@@ -8,6 +8,7 @@ mod inherit;
 mod layout;
 mod log;
 mod mistake;
+mod no_effect;
 mod node;
 mod probe;
 mod ready;

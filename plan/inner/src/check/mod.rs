@@ -110,6 +110,9 @@ pub fn files_with_remarks(
     limits: Limits,
 ) -> Result<Vec<Checked>, String> {
     let files: Vec<PathBuf> = files.iter().map(|path| folder_of(path)).collect();
+    if initial != "null" && model.is_none() && files.iter().all(|path| path.is_dir()) {
+        eprintln!("warning: --initial has no effect on a run without --model: its workload has the initial values");
+    }
     match model.map(str::trim) {
         Some(model @ (traces::MODEL | raft_messages::NAME)) if initial != "null" => {
             Err(format!("--initial: the model {model} knows no initial value"))
