@@ -314,5 +314,10 @@ fn an_accepted_failure_does_not_hide_what_the_other_commands_left_untested() {
 #[ignore = "needs a sandbox"]
 fn forbidden_lines_are_not_judged_on_a_machine_without_a_server() {
     let system = machine("logs.violations = ['corrupt']", &[("serial_driver_a", "echo corrupt")]);
-    assert_says(&system, "--nemesis none", 0, &["not judged: logs", "the output of commands is not searched"]);
+    assert_says(
+        &system,
+        "--nemesis none",
+        4,
+        &["the check `logs` was asked for", "the output of commands is not searched"],
+    );
 }

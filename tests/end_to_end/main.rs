@@ -35,6 +35,7 @@ mod examples;
 #[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
 mod excuses;
 mod explain;
+mod fail_fast;
 mod fail_overs;
 mod file_systems;
 mod folder;
@@ -70,6 +71,7 @@ mod raft_messages;
 mod reboots;
 mod replicas;
 #[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
+mod requested;
 mod restarts;
 mod retry;
 mod rolling;

@@ -1,6 +1,9 @@
 //! The comparison of replicas. n1 answers all clients, so only that comparison can see the copy of n2.
 
-use super::small_system::SmallSystem;
+use super::{
+    commands::{assert_says, machine},
+    small_system::SmallSystem,
+};
 
 /// `APPLY` stands for what n2 does with a change.
 const SERVER: &str = r#"
@@ -51,7 +54,7 @@ fn other_data_at_the_same_revision_is_a_violation() {
 #[test]
 #[ignore = "needs a sandbox and Python"]
 fn a_digest_accuses_only_with_a_revision_and_its_failure_is_not_valid() {
-    for (script, code) in [("echo same", 0), ("echo revision 1; echo {name}", 1), ("echo {name}", 3), ("exit 1", 2)] {
+    for (script, code) in [("echo same", 4), ("echo revision 1; echo {name}", 1), ("echo {name}", 3), ("exit 1", 2)] {
         let digest = format!("digest = ['sh', '-c', '{script}']");
         SmallSystem::new("serve(through_n1(in_memory()))").node(&digest).simulate(OPTIONS, code);
     }
@@ -62,6 +65,22 @@ fn a_digest_accuses_only_with_a_revision_and_its_failure_is_not_valid() {
 fn the_verdict_says_if_a_single_digest_was_compared_with_nothing() {
     let role = "[roles.idle]\ncommand = ['sh', '-c', 'echo up; exec sleep 99']\nready = 'log:up'\n[client]";
     let system = SmallSystem::new("serve(in_memory())").node("role = 'store'\ndigest = ['echo', 'same']");
-    let said = system.replace("system.toml", "[client]", role).simulate("--nemesis none --time-limit 1s", 0);
+    let said = system.replace("system.toml", "[client]", role).simulate("--nemesis none --time-limit 1s", 4);
     assert!(said.contains("only one node has `digest`"), "{said}");
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_digest_has_to_change_although_the_data_may_end_as_it_began() {
+    let server = "node.command = ['sh', '-c', 'touch queue; echo up; exec sleep 99']\nnode.ready = 'log:up'";
+    let driver = "cd $WHITEWATER_SYSTEM; echo job >queue; sleep 0.2; : >queue; sleep 0.2";
+    for (digest, code, part) in [
+        ("cksum queue", 0, "2 nodes have the same data"),
+        ("cat queue", 0, "2 nodes have the same data"),
+        ("echo revision $(date +%s); echo ERR not allowed", 4, "it gave `ERR not allowed`"),
+        ("cat no-queue | sort", 4, "no node showed any data"),
+    ] {
+        let file = format!("{server}\nnode.digest = ['sh', '-c', '{digest}']");
+        assert_says(&machine(&file, &[("serial_driver_a", driver)]), "--nodes 2 --nemesis none", code, &[part]);
+    }
 }

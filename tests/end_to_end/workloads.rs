@@ -6,12 +6,13 @@ const KILLS: &str = "
     { nemesis = 'kill', target = 'leader', start = '300ms', duration = '700ms' },
     { nemesis = 'kill', target = 'all', start = '1200ms', duration = '100ms' }";
 
-/// Checks that a run is valid, and that its history is also valid when it is checked with this model.
+/// Checks that a run and its prefixes are valid, and that its history is also valid when it is checked with this model.
 fn is_valid(workload: &str, checker: &str, model: Option<&str>) {
     needs_simulator!();
     let out = crate::folder();
     let kills = schedule(KILLS, out.path());
-    let options = format!("test --workload {workload} --nodes 3 {kills} --time-limit 2s --rate 100 --seed 41");
+    let options =
+        format!("test --workload {workload} --nodes 3 {kills} --time-limit 2s --rate 100 --seed 41 --fail-fast");
     simulate(&options, out.path(), 0);
     let results = results(&latest(out.path()));
     assert_eq!(results["checkers"][checker]["verdict"], "valid");
@@ -51,7 +52,8 @@ valid! {
 fn reads_of_followers_are_stale_behind_a_partition_which_breaks_no_promise() {
     needs_simulator!();
     let out = crate::folder();
-    let options = "test --workload stale-read --nemesis partition --time-limit 5s --nemesis-interval 2s --seed 42";
+    let options =
+        "test --workload stale-read --nemesis partition --time-limit 5s --nemesis-interval 2s --seed 42 --fail-fast";
     simulate(options, out.path(), 0);
     let results = results(&latest(out.path()));
     let [guarantees, staleness] = ["session-guarantees", "staleness"].map(|name| &results["checkers"][name]);

@@ -195,7 +195,10 @@ pub fn checker_of(model: &str, initial: Value, promise: Promise) -> Result<Box<d
 #[cfg(test)]
 mod tests {
     use super::*;
-    use whitewater_model::test::Test;
+    use whitewater_model::{
+        checker::OnPrefix,
+        test::{Commands, Test},
+    };
 
     fn promises_of(workload: &str) -> String {
         let names = Promise::all().filter_map(|promise| chosen(workload, promise.name()).ok());
@@ -211,6 +214,21 @@ mod tests {
         assert!(promises_of("bank").ends_with(" snapshot-isolation repeatable-read consistent-view"));
         assert!(promises_of("long-fork").ends_with(" snapshot-isolation repeatable-read"));
         assert_eq!(["lock", "session", "unique-ids", "stale-read"].map(promises_of), [""; 4]);
+    }
+
+    #[test]
+    fn each_checker_judges_a_prefix_unless_it_needs_the_final_reads_or_only_measures() {
+        let commands = Some(Commands { folder: "/".into(), names: Vec::new() });
+        for (name, _) in registry::WORKLOADS.iter() {
+            let promises = Promise::all().filter_map(|promise| chosen(name, promise.name()).ok());
+            for consistency in promises.map(Some).chain([None]) {
+                let test = Test { workload: name.into(), consistency, commands: commands.clone(), ..Test::example() };
+                for checker in workload(&RunSpec::new(test)).expect("a workload").checkers() {
+                    let is_exempt = [Durability::NAME, "staleness"].contains(&checker.name());
+                    assert_eq!(checker.on_prefix() == OnPrefix::Nothing, is_exempt, "{}", checker.name());
+                }
+            }
+        }
     }
 
     #[test]

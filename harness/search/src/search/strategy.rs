@@ -146,7 +146,7 @@ impl Search<'_> {
 
     /// Gives a test the settings that all trials have.
     pub(super) fn prepare(&self, Proposal { test, faults, .. }: &mut Proposal) {
-        trial.test.fail_fast &= self.variants.first().allows_fail_fast();
+        test.fail_fast &= self.variants.first().allows_fail_fast();
         test.out = self.trials_folder().join(self.state.trials.to_string());
         (test.notes_events, test.shares_machine, test.confirms_outages) = (true, true, true);
         // This gate holds for the whole search.
