@@ -7,8 +7,7 @@ use super::{
 use whitewater_model::warnings::{Collector, warn_about};
 
 const DRIVER: (&str, &str) = ("serial_driver_a", "sleep 0.2");
-const SEARCH: &str =
-    "search --system system.toml --deterministic --nodes 1 --nemesis none --time-limit 2s --trials 4 --jobs 1 --seed 1";
+const SEARCH: &str = "search --system system.toml --deterministic --nodes 1 --nemesis none --time-limit 1s --recovery 1s --trials 3 --jobs 1 --seed 1";
 
 fn server(script: &str, lines: &str) -> SmallSystem {
     machine(
@@ -44,23 +43,30 @@ fn forbidden_lines_need_some_output_in_a_test_and_in_a_search() {
 #[test]
 #[ignore = "needs a sandbox"]
 fn a_command_that_checks_has_to_run() {
-    let system = machine("", &[DRIVER, ("anytime_a", "sleep 999"), ("anytime_b", "sleep 999"), ("eventually_a", "")]);
+    let system = machine(
+        "commands.timeout = '1s'",
+        &[DRIVER, ("anytime_a", "sleep 999"), ("anytime_b", "sleep 999"), ("eventually_a", "")],
+    );
     assert_says(&system, "--nemesis none --concurrency 2", 4, &["but not judged: it did not run"]);
     assert_says(&system, "--nemesis none --concurrency 10", 0, &[]);
-    let system = machine("", &[DRIVER, ("anytime_a", "sleep 999"), ("finally_a", "false"), ("eventually_a", "")]);
+    let system = machine(
+        "commands.timeout = '1s'",
+        &[DRIVER, ("anytime_a", "sleep 999"), ("finally_a", "false"), ("eventually_a", "")],
+    );
     assert!(system.run(SEARCH, 4).contains("the check `finally_a` was asked for, but judged no trial"));
 }
 
 #[test]
-fn a_named_model_needs_a_history_that_it_can_judge() {
+fn a_named_promise_needs_a_history_that_it_can_judge() {
     let pair = |f: &str, value: &str| {
         ["invoke", "ok"].map(|kind| format!("{{:process 0 :type :{kind} :f :{f} :value {value}}}\n")).concat()
     };
     let additions = pair("add", "1");
     let system =
         SmallSystem::new("").file("unread.edn", &additions).file("read.edn", &(additions + &pair("read", "[1]")));
-    system.run("check unread.edn --model set", 4);
-    system.run("check read.edn --model set", 0);
+    system.run("check unread.edn --model set", 0);
+    system.run("check unread.edn --model set --consistency linearizable", 4);
+    system.run("check read.edn --model set --consistency linearizable", 0);
 }
 
 #[test]

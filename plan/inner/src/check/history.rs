@@ -9,7 +9,7 @@ use serde_json::Value;
 use std::path::Path;
 use whitewater_model::{
     checker::{
-        Checker, IMPOSSIBLE_VALUE, Record, Verdict,
+        Checker, IMPOSSIBLE_VALUE, Linearizability, Record, Verdict,
         judge::{NOT_JUDGED, UNFIT, ask},
         promise::Promise,
     },
@@ -83,8 +83,8 @@ pub fn judge(path: &Path, model: &Model, limits: Limits) -> Result<Summed, Strin
     {
         eprintln!("note: {}: if --model {} is a mistake, --model {other} may fit", path.display(), model.name);
     }
-    // A history may lack reads on purpose, unless the user has named the check that needs them.
-    if !model.is_chosen && model.promise.is_none() {
+    // Other checkers of linearizability accept a history without reads, and the verdicts have to agree.
+    if model.promise.is_none() && checker.name() == Linearizability::default().name() {
         result.counts.remove(NOT_JUDGED);
     }
     let result = with_remarks(result.into(), || checker.remarks(&record));
