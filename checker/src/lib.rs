@@ -173,6 +173,11 @@ pub trait Checker: Send + Sync {
     fn further_operations(&self, _record: &Record) -> Vec<history::Invocation> {
         Vec::new()
     }
+    /// Returns how far the final reads have come through data that takes many rounds to read.
+    #[doc(hidden)]
+    fn backlog(&self, _record: &Record) -> Backlog {
+        Backlog::default()
+    }
     /// Returns what the verdict line has to add if the record is valid.
     fn remarks(&self, _record: &Record) -> Vec<Remark> {
         Vec::new()
@@ -201,6 +206,15 @@ impl OnPrefix {
             OnPrefix::AllBut(property) => violation.property != property.name(),
         }
     }
+}
+
+#[doc(hidden)]
+#[derive(Clone, Debug, Default)]
+pub struct Backlog {
+    /// A count that cannot grow for ever. While it grows, the final reads get more time.
+    pub progress: u64,
+    /// The limit that is missed if their time ends now.
+    pub failure: Option<String>,
 }
 
 /// How often a run reads its data after the faults.
@@ -232,6 +246,10 @@ impl Checker for std::sync::Arc<dyn Checker> {
 
     fn further_operations(&self, record: &Record) -> Vec<history::Invocation> {
         (**self).further_operations(record)
+    }
+
+    fn backlog(&self, record: &Record) -> Backlog {
+        (**self).backlog(record)
     }
 
     fn remarks(&self, record: &Record) -> Vec<Remark> {

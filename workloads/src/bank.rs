@@ -8,6 +8,8 @@
 //!
 //! While the first account has money, it only pays, and the last one only receives. Transfers with an unknown outcome can
 //! then change their balances in only one direction, and seldom hide a lost transfer.
+//!
+//! After the first transfer, the first account is opened once more, which must not change its balance.
 
 use rand::{RngExt, rngs::Xoshiro256PlusPlus};
 use serde_json::{Value, json};
@@ -33,6 +35,8 @@ const TOTAL: i64 = 1_000_000;
 const AMOUNT_MAX: i64 = 20;
 /// The number of reads of all accounts after the cluster has been healed.
 const FINAL: usize = 10;
+/// A system may answer each `open` of an existing account with an error.
+const REOPENINGS_MAX: u32 = 5;
 
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Bank;
@@ -63,11 +67,21 @@ struct Transfers {
     available: Option<[i64; ACCOUNTS.len()]>,
     /// Whether the first account only pays, and the last one only receives.
     is_one_way: bool,
+    /// The tries that are left to open the first account again. Each follows a transfer, so that an outage uses up none.
+    reopenings: u32,
+    has_transferred: bool,
 }
 
 impl Transfers {
     fn new(test: &RunSpec) -> Transfers {
-        Transfers { seed: test.seed, rng: rng(test.seed, "bank"), available: None, is_one_way: true }
+        Transfers {
+            seed: test.seed,
+            rng: rng(test.seed, "bank"),
+            available: None,
+            is_one_way: true,
+            has_transferred: false,
+            reopenings: REOPENINGS_MAX,
+        }
     }
 
     /// Returns the share of reads among the operations of a process. Some processes mostly read, and so stay with a
@@ -78,16 +92,25 @@ impl Transfers {
     }
 }
 
+fn open() -> Invocation {
+    Invocation::new(OPEN, json!({ACCOUNTS[0]: TOTAL}))
+}
+
 fn read() -> Invocation {
     Invocation::new(READ, Value::Null)
 }
 
 impl Generator for Transfers {
     fn next(&mut self, _now_ns: u64, process: ProcessId) -> Next {
+        if self.has_transferred && self.reopenings > 0 {
+            self.has_transferred = false;
+            self.reopenings -= 1;
+            return Next::Invoke(open());
+        }
         let is_read = self.rng.random_bool(self.reads(process));
         let Transfers { rng, available, is_one_way, .. } = self;
         let Some(available) = available else {
-            return Next::Invoke(Invocation::new(OPEN, json!({ACCOUNTS[0]: TOTAL})));
+            return Next::Invoke(open());
         };
         *is_one_way &= available[0] > 0;
         let left_out = usize::from(*is_one_way);
@@ -112,7 +135,9 @@ impl Generator for Transfers {
                 first[0] = TOTAL;
                 *available = Some(first);
             }
+            (OPEN, EventType::Ok, _) if self.reopenings < REOPENINGS_MAX => self.reopenings = 0,
             (TRANSFER, EventType::Ok | EventType::Fail, Some(available)) => {
+                self.has_transferred |= completion.kind == EventType::Ok;
                 let end = if completion.kind == EventType::Ok { "to" } else { "from" };
                 let account = ACCOUNTS.iter().position(|account| value[end] == *account);
                 if let (Some(account), Some(amount)) = (account, value["amount"].as_i64()) {

@@ -1,5 +1,7 @@
 //! The lease workload: clients compete for leases on a few keys, and read who holds them. A holder usually renews its lease in
 //! good time, and sometimes at the last moment or too late.
+//!
+//! The system must refuse the grant of a key that is held, and the renewal of a lease that has ended or was never granted.
 
 use rand::{RngExt, rngs::Xoshiro256PlusPlus};
 use serde_json::{Value, json};
@@ -12,7 +14,11 @@ use whitewater_model::{
     test::RunSpec,
 };
 
-const KEYS: [&str; 4] = ["k1", "k2", "k3", "k4"];
+const KEYS: [&str; 5] = ["k1", "k2", "k3", "k4", "k5"];
+/// The leases on this key are short, and are renewed only after a read has shown their end. No client competes for it meanwhile.
+const LAPSING: usize = 4;
+/// The share of renewals by others among the requests for a key that is held.
+const WRONG_RENEWALS: f64 = 0.1;
 /// Many systems take only whole seconds.
 const TTL_S_MAX: u64 = 3;
 
@@ -33,7 +39,15 @@ impl Workload for Lease {
     }
 
     fn generator(&self, test: &RunSpec) -> Box<dyn Generator> {
-        Box::new(Clients { rng: rng(test.seed, "lease"), holder: 0, renewals: Default::default(), has_renewed: false })
+        Box::new(Clients {
+            rng: rng(test.seed, "lease"),
+            holder: 0,
+            renewals: Default::default(),
+            former: Default::default(),
+            urgent: Vec::new(),
+            has_granted: false,
+            has_renewed: false,
+        })
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
@@ -43,10 +57,15 @@ impl Workload for Lease {
 
 struct Clients {
     rng: Xoshiro256PlusPlus,
-    /// The holder of the last grant that was tried.
+    /// The last holder that a request has introduced.
     holder: u64,
     /// The next renewal of the newest lease on each key.
     renewals: [Option<Renewal>; KEYS.len()],
+    /// The last lease on each key that has ended.
+    former: [Option<Value>; KEYS.len()],
+    /// Requests that must be refused. They come first, so that even a short run has some.
+    urgent: Vec<Invocation>,
+    has_granted: bool,
     /// Even a short run needs a renewal.
     has_renewed: bool,
 }
@@ -56,33 +75,82 @@ struct Renewal {
     due_ns: u64,
 }
 
+impl Clients {
+    fn new_lease(&mut self, slot: usize) -> Value {
+        self.holder += 1;
+        let ttl_s = if slot == LAPSING { 1 } else { self.rng.random_range(1..=TTL_S_MAX) };
+        json!([KEYS[slot], [self.holder, 1000 * ttl_s]])
+    }
+
+    fn wrong_renewal(&mut self, slot: usize) -> Invocation {
+        let lease = match &self.former[slot] {
+            Some(former) if self.rng.random_ratio(3, 4) => former.clone(),
+            _ => self.new_lease(slot),
+        };
+        Invocation::new("renew", lease)
+    }
+
+    fn plan_renewal(&mut self, slot: usize, value: &Value, now_ns: u64) {
+        let ttl_ns = value[1][1].as_u64().unwrap_or_default() * 1_000_000;
+        let longest_ns = if self.rng.random_ratio(1, 4) { 2 * ttl_ns } else { ttl_ns / 3 };
+        let due_ns = match slot {
+            LAPSING => u64::MAX,
+            _ if self.has_renewed => now_ns + self.rng.random_range(0..=longest_ns),
+            _ => now_ns,
+        };
+        self.renewals[slot] = Some(Renewal { value: value.clone(), due_ns });
+    }
+
+    fn end_lease(&mut self, slot: usize) {
+        if let Some(renewal) = self.renewals[slot].take() {
+            self.former[slot] = Some(renewal.value);
+        }
+    }
+}
+
 impl Generator for Clients {
     fn next(&mut self, now_ns: u64, _process: ProcessId) -> Next {
+        if let Some(request) = self.urgent.pop() {
+            return Next::Invoke(request);
+        }
         let slot = self.rng.random_range(0..KEYS.len());
         Next::Invoke(match &self.renewals[slot] {
             _ if self.rng.random_ratio(1, 3) => read(KEYS[slot]),
             // Any client sends it, until one has an answer.
             Some(renewal) if renewal.due_ns <= now_ns => Invocation::new("renew", renewal.value.clone()),
-            Some(_) if self.rng.random() => read(KEYS[slot]),
-            _ => {
-                self.holder += 1;
-                let ttl_ms = 1000 * self.rng.random_range(1..=TTL_S_MAX);
-                Invocation::new("grant", json!([KEYS[slot], [self.holder, ttl_ms]]))
-            }
+            Some(_) if self.rng.random_bool(WRONG_RENEWALS) => self.wrong_renewal(slot),
+            Some(_) if slot == LAPSING || self.rng.random() => read(KEYS[slot]),
+            _ => Invocation::new("grant", self.new_lease(slot)),
         })
     }
 
     fn complete(&mut self, Event { f, kind, value, error, time, .. }: &Event) {
         let Some(slot) = KEYS.iter().position(|key| value[0] == *key) else { return };
         let is_newest = self.renewals[slot].as_ref().is_some_and(|renewal| renewal.value == *value);
-        if *kind == EventType::Ok && (f == "grant" || is_newest) {
-            self.has_renewed |= is_newest;
-            let ttl_ns = value[1][1].as_u64().unwrap_or_default() * 1_000_000;
-            let longest_ns = if self.rng.random_ratio(1, 4) { 2 * ttl_ns } else { ttl_ns / 3 };
-            let pause_ns = if self.has_renewed { self.rng.random_range(0..=longest_ns) } else { 0 };
-            self.renewals[slot] = Some(Renewal { value: value.clone(), due_ns: time + pause_ns });
-        } else if is_newest && error.as_deref() == Some(MISMATCH) {
-            self.renewals[slot] = None;
+        match (f.as_str(), kind) {
+            ("grant", EventType::Ok) => {
+                self.end_lease(slot);
+                self.plan_renewal(slot, value, *time);
+                if !self.has_granted {
+                    self.has_granted = true;
+                    self.urgent = vec![self.wrong_renewal(slot), Invocation::new("grant", self.new_lease(slot))];
+                } else if slot == LAPSING
+                    && let Some(former) = self.former[slot].clone()
+                {
+                    self.urgent.push(Invocation::new("renew", former));
+                }
+            }
+            ("renew", EventType::Ok) if is_newest => {
+                self.has_renewed = true;
+                self.plan_renewal(slot, value, *time);
+            }
+            ("renew", _) if is_newest && error.as_deref() == Some(MISMATCH) => self.end_lease(slot),
+            ("read", EventType::Ok) if value[1].is_null() => {
+                if let Some(renewal) = &mut self.renewals[slot] {
+                    renewal.due_ns = *time;
+                }
+            }
+            _ => {}
         }
     }
 

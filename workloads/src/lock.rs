@@ -8,6 +8,8 @@
 //! If the outcome of a holder's last operation is unknown, the lock may stay held for ever, because replicated state
 //! has no time-to-live. Such a lock is retired. No other process releases it, so a release that is executed late never
 //! frees the lock of another holder.
+//!
+//! The system does not know who holds a lock. So the release that it must refuse is that of a lock that nobody acquires.
 
 mod fencing;
 
@@ -35,6 +37,8 @@ const READ: &str = "read";
 const RELEASE: &str = "release";
 /// The greatest number of writes under one token.
 const WRITES_MAX: u32 = 3;
+/// The share of releases among the operations of a process without a lock.
+const WRONG_RELEASES: f64 = 0.02;
 
 const MUTUAL_EXCLUSION: Part =
     Part { name: "mutual-exclusion", functions: &[ACQUIRE, RELEASE], kind: ObjectKind::Mutex };
@@ -67,6 +71,10 @@ struct LockGenerator {
     keys: Keys,
     /// The lock that each process holds.
     held: BTreeMap<ProcessId, Held>,
+    /// The lock that nobody acquires, from its first release on.
+    unused: Option<String>,
+    /// Even a short run needs an attempt to acquire a lock that is held.
+    has_contended: bool,
 }
 
 struct Held {
@@ -80,16 +88,29 @@ struct Held {
 impl LockGenerator {
     fn new(test: &RunSpec) -> LockGenerator {
         let keys = Keys::new((test.concurrency / 2).max(2));
-        LockGenerator { rng: rng(test.seed, "lock"), keys, held: BTreeMap::new() }
+        LockGenerator { rng: rng(test.seed, "lock"), keys, held: BTreeMap::new(), unused: None, has_contended: false }
+    }
+
+    fn next_without_lock(&mut self) -> Invocation {
+        if self.unused.is_none() || self.rng.random_bool(WRONG_RELEASES) {
+            let key = self.unused.get_or_insert_with(|| self.keys.spare());
+            return Invocation::new(RELEASE, json!([key, null]));
+        }
+        if !self.has_contended
+            && let Some(held) = self.held.values().next()
+        {
+            return Invocation::new(ACQUIRE, json!([held.key, null]));
+        }
+        let slot = self.rng.random_range(0..self.keys.active());
+        let f = if self.rng.random_bool(0.1) { READ } else { ACQUIRE };
+        Invocation::new(f, json!([self.keys.take(slot), null]))
     }
 }
 
 impl Generator for LockGenerator {
     fn next(&mut self, _now_ns: u64, process: ProcessId) -> Next {
         let Some(Held { key, token, written, wanted }) = self.held.get(&process) else {
-            let slot = self.rng.random_range(0..self.keys.active());
-            let f = if self.rng.random_bool(0.1) { READ } else { ACQUIRE };
-            return Next::Invoke(Invocation::new(f, json!([self.keys.take(slot), null])));
+            return Next::Invoke(self.next_without_lock());
         };
         Next::Invoke(match token {
             None => Invocation::new(DRAW, json!([key, null])),
@@ -101,6 +122,7 @@ impl Generator for LockGenerator {
 
     fn complete(&mut self, completion: &Event) {
         let (Process::Client(process), Some(key)) = (completion.process, completion.value[0].as_str()) else { return };
+        self.has_contended |= completion.f == ACQUIRE && completion.kind != EventType::Ok;
         let is_read = completion.f == READ;
         if completion.kind == EventType::Info && !is_read {
             self.held.remove(&process);

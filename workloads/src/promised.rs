@@ -50,6 +50,10 @@ macro_rules! with_checker {
                 self.workload.functions()
             }
 
+            fn conditional_functions(&self) -> &'static [&'static str] {
+                WorkloadAdapter(&*self.workload).conditional_functions()
+            }
+
             fn after_final(&self, completion: &Event) -> Option<Invocation> {
                 WorkloadAdapter(&*self.workload).after_final(completion)
             }

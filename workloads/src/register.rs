@@ -3,7 +3,8 @@
 //! The operations are chosen so that the history reveals as many errors as possible and stays cheap to check:
 //! - Every written value is unique in the run, so that a read identifies the write that it saw.
 //! - A compare-and-set usually expects a value that was seen lately, so that it often succeeds. Sometimes it expects an
-//!   outdated value, and must fail. A failed one returns the value that it found, and so serves as a read.
+//!   outdated value, or one that was never written, and must fail. A failed one returns the value that it found, and so
+//!   serves as a read.
 //! - Only a few keys are in use at a time, so that several processes always use the same one. Without concurrency, few
 //!   errors can occur.
 //! - Some processes mostly read, and write about once a second at any rate. A leader that has been cut off answers no
@@ -33,6 +34,8 @@ pub(crate) const CAS: &str = "cas";
 const READER_WRITES_MAX: f64 = 0.1;
 /// The mean time between two writes of a reader.
 const READER_WRITES_EVERY_NS: f64 = 1e9;
+/// The share of compare-and-sets that expect a value that was never written. Even a weak promise demands their refusal.
+const UNWRITTEN: f64 = 0.05;
 
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Register;
@@ -92,6 +95,8 @@ struct RegisterGenerator {
     has_cas: bool,
     /// Whether a compare-and-set has succeeded. A run needs one, and a reader may be the only client that is served.
     has_swapped: bool,
+    /// Even a short run needs a compare-and-set that must fail.
+    has_expected_unwritten: bool,
     /// Whether an unknown outcome retires keys. Without traces, a lost write is found only if nothing overwrites it.
     preserves: bool,
     /// The operations without an answer since the last one with an answer. One for each client is an outage.
@@ -109,6 +114,7 @@ impl RegisterGenerator {
             last_ns: vec![0; test.concurrency.max(1)],
             has_cas: true,
             has_swapped: false,
+            has_expected_unwritten: false,
             preserves: test.pacing.is_some(),
             unanswered: 0,
         }
@@ -132,8 +138,11 @@ impl RegisterGenerator {
     }
 
     /// Returns the value that a compare-and-set expects: usually the newest known value of the key, sometimes an older
-    /// one. Returns `None` if no value is known.
+    /// or an unwritten one. Returns `None` if no value is known.
     fn expected(&mut self, slot: usize) -> Option<Value> {
+        if self.has_swapped && self.rng.random_bool(UNWRITTEN) {
+            return Some(self.value().into());
+        }
         let seen = self.keys.seen(slot);
         let newest = seen.len().checked_sub(1)?;
         let position = if self.rng.random_bool(0.75) { newest } else { self.rng.random_range(0..=newest) };
@@ -145,7 +154,10 @@ impl Generator for RegisterGenerator {
     fn next(&mut self, now_ns: u64, process: ProcessId) -> Next {
         let slot = self.rng.random_range(0..self.keys.active());
         let reads = self.reads(process, now_ns);
-        let (f, argument) = if self.rng.random_bool(reads) {
+        let (f, argument) = if self.has_cas && !self.has_expected_unwritten && !self.keys.seen(slot).is_empty() {
+            self.has_expected_unwritten = true;
+            (CAS, json!([self.value(), self.value()]))
+        } else if self.rng.random_bool(reads) {
             (READ, Value::Null)
         } else {
             // Half of the changes are compare-and-sets if a value is known. They detect a lost write, which a plain

@@ -9,9 +9,9 @@
 //! A delivery is a job, or `[job, receipt]`. A queue hides a job for some time after each delivery, and perhaps the jobs
 //! behind it. So a job is lost only if its queue is empty although it has had the time for recovery to deliver it again.
 
-use super::Patience;
+use super::{Patience, drain::Drain, patience::LastProgress};
 use crate::{
-    Budget, CheckResult, Checker, OnPrefix, Record, Remark, Rounds, Violation, WitnessOperation,
+    Backlog, Budget, CheckResult, Checker, OnPrefix, Record, Remark, Rounds, Violation, WitnessOperation,
     history::{Invocation, Operation, Outcome},
     impossible::impossible_value,
     keyed::{answer, by_key, keyed},
@@ -28,7 +28,7 @@ pub struct Jobs(pub Patience);
 
 struct Job<'a> {
     submit: &'a Operation,
-    last_take: Option<&'a Operation>,
+    takes: Vec<&'a Operation>,
     /// The first `ack` that succeeded, or else one with an unknown outcome.
     ack: Option<&'a Operation>,
 }
@@ -51,15 +51,32 @@ impl Jobs {
         keys.into_iter().map(|(name, operations)| Queue::read(name, operations)).collect()
     }
 
-    fn loss(&self, queue: &Queue<'_>, record: &Record, ending: Ending) -> Option<Violation> {
+    fn loss(&self, queue: &Queue<'_>, record: &Record, ending: Ending, progress: LastProgress) -> Option<Violation> {
         let (job, empty) = (queue.due().next()?, queue.found_empty()?);
         let start = queue.operations.iter().find(|operation| ending.is_final(operation))?.call_time;
         // An operation without success may have left a job hidden.
         let unclear = queue.operations.iter().copied().filter(|operation| operation.outcome != Outcome::Ok);
-        let hiding = unclear.chain(queue.due().filter_map(|job| job.last_take));
+        let hiding = unclear.chain(queue.due().flat_map(|job| job.takes.iter().copied()));
         let since = hiding.map(Operation::last_time).fold(start, u64::max);
         let is_timer_wrong = self.0.wrong_clocks(record).overlap(job.submit.call_time, u64::MAX);
-        (self.0.is_over(since, empty) && !is_timer_wrong).then(|| queue.lost(job, empty))
+        let is_overdue = self.0.is_over(since, empty) && progress.is_long_before(empty);
+        (is_overdue && !is_timer_wrong).then(|| queue.lost(job, empty))
+    }
+
+    /// Returns whether a queue has neither drained nor violated a rule.
+    fn is_open(&self, queue: &Queue<'_>, record: &Record, ending: Ending, progress: LastProgress) -> bool {
+        if queue.jobs.is_empty() || queue.stray.is_some() {
+            return false;
+        }
+        if queue.due().next().is_some() {
+            return self.loss(queue, record, ending, progress).is_none();
+        }
+        queue.found_empty().is_none_or(|empty| !queue.drain(ending).has_settled(empty, self.0.recovery))
+    }
+
+    fn last_progress(&self, queues: &[Queue<'_>], ending: Ending) -> LastProgress {
+        let time = queues.iter().filter_map(|queue| queue.drain(ending).last_progress).max();
+        LastProgress { time, recovery: self.0.recovery }
     }
 
     fn ending(&self, record: &Record) -> Ending {
@@ -85,7 +102,7 @@ impl<'a> Queue<'a> {
             if job.is_null() || job.is_array() || indices.insert(job, queue.jobs.len()).is_some() {
                 return Err(format!("event {}: each `submit` needs a new job, which is no list", submit.call));
             }
-            queue.jobs.push(Job { submit, last_take: None, ack: None });
+            queue.jobs.push(Job { submit, takes: Vec::new(), ack: None });
         }
         for ack in of("ack") {
             if let Some(job) = indices.get(job_of(&ack.input[1])).map(|index| &mut queue.jobs[*index]) {
@@ -98,7 +115,7 @@ impl<'a> Queue<'a> {
                 Some(job) if Some(job.submit.call) < take.ret => {
                     let is_done = job.ack.and_then(|ack| ack.ret).is_some_and(|end| end < take.call);
                     queue.deliveries_after_ack += u64::from(is_done);
-                    job.last_take = job.last_take.filter(|last| last.ret > take.ret).or(Some(take));
+                    job.takes.push(take);
                 }
                 _ if delivery.is_null() => {}
                 _ => queue.stray = queue.stray.or(Some(take)),
@@ -118,12 +135,16 @@ impl<'a> Queue<'a> {
         self.operations.iter().all(|other| is_empty(other) || other.ret < Some(last.call)).then_some(last)
     }
 
+    fn drain(&self, ending: Ending) -> Drain {
+        Drain::of(self.jobs.iter().map(|job| job.takes.as_slice()), ending)
+    }
+
     fn invented(&self) -> Option<Violation> {
         let (take, because) = (self.stray?, "every submit of that job failed or began later");
         Some(impossible_value(take, (&self.name, "queue", "[]"), job_of(&take.output[1]), because))
     }
 
-    fn lost(&self, Job { submit, last_take, .. }: &Job<'_>, empty: &Operation) -> Violation {
+    fn lost(&self, Job { submit, takes, .. }: &Job<'_>, empty: &Operation) -> Violation {
         let job = value_text(&submit.input[1]);
         let summary = format!(
             "job {job} was accepted and never acknowledged, but `{}` was empty at {}, after the time for recovery \
@@ -133,7 +154,7 @@ impl<'a> Queue<'a> {
             self.due().count()
         );
         let mut proof = vec![WitnessOperation::of(submit, format!("submit {job}"))];
-        proof.extend(last_take.map(|take| WitnessOperation::of(take, format!("take → {job}"))));
+        proof.extend(takes.last().map(|take| WitnessOperation::of(take, format!("take → {job}"))));
         proof.push(WitnessOperation::of(empty, "take → nothing".to_owned()));
         Violation::listing(Property::LostJob.name(), (&self.name, "[]"), summary, proof)
     }
@@ -154,7 +175,8 @@ impl Checker for Jobs {
             Err(reason) => return CheckResult::unfit(reason),
         };
         let ending = self.ending(record);
-        let violations = queues.iter().flat_map(|queue| [queue.invented(), self.loss(queue, record, ending)]);
+        let progress = self.last_progress(&queues, ending);
+        let violations = queues.iter().flat_map(|queue| [queue.invented(), self.loss(queue, record, ending, progress)]);
         let jobs = || queues.iter().flat_map(|queue| &queue.jobs).filter(|job| job.submit.outcome == Outcome::Ok);
         let with_ack = |outcome| jobs().filter(|job| job.ack.map(|ack| ack.outcome) == outcome).count() as u64;
         let [done, excused, waiting] = [Some(Outcome::Ok), Some(Outcome::Info), None].map(with_ack);
@@ -173,7 +195,7 @@ impl Checker for Jobs {
 
     fn remarks(&self, record: &Record) -> Vec<Remark> {
         let queues = Jobs::queues(record).unwrap_or_default();
-        let untaken = queues.iter().flat_map(|it| &it.jobs).filter(|job| job.ack.is_some() && job.last_take.is_none());
+        let untaken = queues.iter().flat_map(|it| &it.jobs).filter(|job| job.ack.is_some() && job.takes.is_empty());
         Remark::of_counts([(untaken.count() as u64, "of the jobs were acknowledged although no `take` returned them")])
     }
 
@@ -183,16 +205,30 @@ impl Checker for Jobs {
 
     fn further_operations(&self, record: &Record) -> Vec<Invocation> {
         let (ending, mut takes) = (self.ending(record), Vec::new());
-        for queue in Jobs::queues(record).unwrap_or_default() {
-            if queue.due().next().is_none() || self.loss(&queue, record, ending).is_some() {
+        let queues = Jobs::queues(record).unwrap_or_default();
+        let progress = self.last_progress(&queues, ending);
+        for queue in queues {
+            if !self.is_open(&queue, record, ending, progress) {
                 continue;
             }
             // Jobs whose `submit` or `ack` had an unknown outcome may come first.
             let inside = queue.jobs.iter().filter(|job| job.ack.is_none_or(|ack| ack.outcome != Outcome::Ok)).count();
-            let count = if queue.found_empty().is_some() { 1 } else { inside + 1 };
+            let least = queue.drain(ending).requests(queue.operations.last().map_or(0, |last| last.call_time));
+            let count = if queue.found_empty().is_some() { least } else { least.max(inside + 1) };
             let take = Invocation::new("take", json!([queue.operations[0].input[0], null]));
             takes.extend(std::iter::repeat_n(take, count));
         }
         takes
+    }
+
+    fn backlog(&self, record: &Record) -> Backlog {
+        let ending = self.ending(record);
+        let queues = Jobs::queues(record).unwrap_or_default();
+        let progress = self.last_progress(&queues, ending);
+        let open = queues.iter().find(|queue| self.is_open(queue, record, ending, progress));
+        Backlog {
+            progress: queues.iter().map(|queue| queue.drain(ending).progress).sum(),
+            failure: open.map(|queue| queue.drain(ending).failure(&queue.name, queue.due().count())),
+        }
     }
 }

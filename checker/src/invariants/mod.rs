@@ -3,6 +3,7 @@
 mod bank;
 mod broadcast;
 mod change_stream;
+mod drain;
 mod fifo_queue;
 mod jobs;
 mod leases;

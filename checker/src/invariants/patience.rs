@@ -26,6 +26,22 @@ impl Patience {
     }
 }
 
+/// The time at which the final reads last made progress. All queues or logs count together, because they may share a limit on
+/// their rate.
+#[derive(Clone, Copy)]
+pub(super) struct LastProgress {
+    pub time: Option<u64>,
+    pub recovery: Duration,
+}
+
+impl LastProgress {
+    /// Returns whether an empty answer came too late to be a pause in the delivery of a long backlog.
+    pub fn is_long_before(self, empty: &Operation) -> bool {
+        let Some(since) = self.time.filter(|time| event_number(*time).is_none()) else { return true };
+        Duration::from_nanos(empty.call_time.saturating_sub(since)) >= self.recovery / 2
+    }
+}
+
 /// The periods in which a fault changed the clock of a node. A timer that runs in one may end at any time.
 pub(super) struct WrongClocks(Vec<(u64, u64)>);
 

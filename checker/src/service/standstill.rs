@@ -11,7 +11,10 @@ const LATE_MAX: u64 = 1_000_000_000;
 /// Returns the intervals in which the machine stood still, in ns and in order.
 pub fn standstills(record: &Record) -> Vec<(u64, u64)> {
     let ended = |operation: &Operation| Some((operation.call_time, operation.end_time?));
-    between(&record.operations.iter().filter_map(ended).collect::<Vec<_>>(), record.operation_timeout)
+    // The final reads have longer timeouts.
+    let of_workload =
+        record.operations.iter().filter(|it| record.workload_end == 0 || it.call_time <= record.workload_end);
+    between(&of_workload.filter_map(ended).collect::<Vec<_>>(), record.operation_timeout)
 }
 
 /// As [`standstills`], given the start and the end of each operation. In such an interval, no operation begins or ends,

@@ -39,6 +39,10 @@ pub trait Workload: Send + Sync {
     fn functions(&self) -> &'static [&'static str] {
         self.kind().own_functions()
     }
+    /// Returns the functions of which a run has to send a request that the system must refuse.
+    fn conditional_functions(&self) -> &'static [&'static str] {
+        self.kind().conditional_functions()
+    }
     /// Returns an operation with which the same process goes on after this final operation.
     fn after_final(&self, _completion: &Event) -> Option<Invocation> {
         None

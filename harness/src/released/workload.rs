@@ -175,6 +175,9 @@ impl<P: Deref<Target: Workload> + Send + Sync> engine::Workload for WorkloadAdap
     fn kind(&self) -> OperationKind {
         self.0.built_in().map_or(OperationKind::Data(self.0.data()), engine::Workload::kind)
     }
+    fn conditional_functions(&self) -> &'static [&'static str] {
+        self.0.built_in().map_or(&[], |workload| workload.conditional_functions())
+    }
     fn after_final(&self, completion: &Event) -> Option<Invocation> {
         self.0.built_in()?.after_final(completion)
     }

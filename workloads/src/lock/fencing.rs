@@ -9,6 +9,7 @@
 //! - The same holds for the tokens of accepted writes, except that a holder may write several times.
 //! - Every read returns the accepted writes in the order of their tokens.
 //! - A process that releases a lock that it has acquired finds the lock still held.
+//! - No process is told that a lock is held after each of its holders has released it.
 //!
 //! An operation with an unknown outcome never counts as a violation. Each lock has its own counter and list, so the
 //! locks can be checked independently.
@@ -20,7 +21,7 @@ use whitewater_model::{
         Budget, CheckResult, Checker, OnPrefix, Record, Violation, Witness, WitnessOperation, WitnessOrder,
         property::Property,
     },
-    history::{Operation, Outcome},
+    history::{MISMATCH, Operation, Outcome},
 };
 
 /// The property that tokens increase from one draw to the next.
@@ -75,6 +76,7 @@ fn of_lock(key: &str, operations: &[&Operation]) -> Vec<Violation> {
     violations.extend(same_token(&draws).into_iter().map(|pair| accuse_same_token(key, pair)));
     violations.extend(older_after_newer(&writes).map(|pair| accuse_pair(key, Property::FencedWrites.name(), pair)));
     violations.extend(done(READ).filter_map(|read| out_of_order(key, read, operations)));
+    violations.extend(refused_while_free(key, operations));
     // The acquisition through which each process holds the lock. The loop follows the order of events of each process.
     let mut acquired = BTreeMap::new();
     for operation in operations {
@@ -89,6 +91,24 @@ fn of_lock(key: &str, operations: &[&Operation]) -> Vec<Violation> {
         }
     }
     violations
+}
+
+/// Finds the first acquisition that was refused although no process can have held the lock.
+fn refused_while_free(key: &str, operations: &[&Operation]) -> Option<Violation> {
+    let of = |f: &'static str| operations.iter().copied().filter(move |operation| operation.f == f);
+    for refused in of(ACQUIRE).filter(|acquire| acquire.error.as_deref() == Some(MISMATCH)) {
+        let holders = of(ACQUIRE).filter(|it| it.outcome != Outcome::Fail && it.call_time <= refused.last_time());
+        let releases = || of(RELEASE).filter(|it| it.outcome == Outcome::Ok && it.ret < Some(refused.call));
+        if holders.count() > releases().count() {
+            continue;
+        }
+        let summary = format!("{key}: process {} was told that the lock was held, but it was free", refused.process);
+        let explanation = vec!["Each process that may have acquired the lock had released it before.".to_owned()];
+        let mut witnesses = Vec::from_iter(releases().next_back().map(|last| WitnessOperation::of(last, text(last))));
+        witnesses.push(WitnessOperation::of(refused, "acquire → it is held".to_owned()));
+        return Some(accuse(key, "Free after Release", summary, explanation, refused, witnesses));
+    }
+    None
 }
 
 /// Two operations with their tokens, which together violate a property.

@@ -54,6 +54,10 @@ impl Workload for AsMaelstrom {
         self.workload.kind()
     }
 
+    fn conditional_functions(&self) -> &'static [&'static str] {
+        &[]
+    }
+
     fn generator(&self, test: &RunSpec) -> Box<dyn Generator> {
         match self.kind().data() {
             DataType::Echo => Box::new(Constant::echo(test)),

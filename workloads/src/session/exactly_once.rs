@@ -1,6 +1,7 @@
 //! Checks that each command is executed once, however often it is sent, and that all attempts get the same reply.
 //!
 //! The reply to an increment is the number of increments so far, including itself. So the checker requires:
+//! - Each session has a number of its own. Otherwise the commands of two clients would count as one.
 //! - All replies to one command are equal, and replies to two commands on the same counter differ.
 //! - A read returns at least the number of commands that were answered before it began. No operation returns more than
 //!   the number of commands that were sent before it completed. If a command is executed twice, the counter exceeds
@@ -15,6 +16,8 @@ use whitewater_model::{
     checker::{Budget, CheckResult, Checker, OnPrefix, Record, Violation, Witness, WitnessOperation, WitnessOrder},
     history::{EventIndex, Operation, Outcome},
 };
+
+const PROPERTY: &str = "Exactly Once";
 
 /// A checker of counters that are incremented in sessions.
 #[derive(Clone, Copy, Debug, Default)]
@@ -36,7 +39,9 @@ impl Checker for ExactlyOnce {
                 counters.entry(key).or_default().add(operation);
             }
         }
-        let violations: Vec<Violation> = counters.iter().flat_map(|(key, counter)| counter.violations(key)).collect();
+        let mut violations: Vec<Violation> =
+            counters.iter().flat_map(|(key, counter)| counter.violations(key)).collect();
+        violations.extend(shared_session(record));
         let sum = |number: fn(&Counter<'_>) -> usize| counters.values().map(number).sum::<usize>() as u64;
         let (commands, sent) = (sum(|counter| counter.commands.len()), sum(|counter| counter.sent()));
         let counts = [("keys", counters.len() as u64), ("commands", commands), ("sent_again", sent - commands)];
@@ -48,6 +53,20 @@ impl Checker for ExactlyOnce {
             "no counter told its value",
         )
     }
+}
+
+fn shared_session(record: &Record) -> Option<Violation> {
+    let mut sessions = BTreeMap::new();
+    for open in record.operations.iter().filter(|it| it.f == super::OPEN && it.outcome == Outcome::Ok) {
+        let Some(session) = open.output.as_u64() else { continue };
+        if let Some(first) = sessions.insert(session, open) {
+            let summary = format!("process {} and process {} both got session {session}", first.process, open.process);
+            let explanation = vec!["A command of one is then taken for a repeated command of the other.".to_owned()];
+            let shown = [first, open].map(|it| WitnessOperation::of(it, format!("open → {session}")));
+            return Some(Violation::shown(PROPERTY, ("sessions", "nil"), summary, explanation, shown.into()));
+        }
+    }
+    None
 }
 
 /// The operations on one counter.
@@ -145,7 +164,7 @@ fn accuse(key: &str, summary: String, operations: &[&Operation]) -> Violation {
         WitnessOperation::of(operation, format!("{} → {}", name(operation), operation.output[1]))
     };
     Violation {
-        property: "Exactly Once".into(),
+        property: PROPERTY.into(),
         summary: format!("{key}: {summary}"),
         explanation: vec![
             "Each command adds one to the counter, and is answered with what the counter holds then.".into(),

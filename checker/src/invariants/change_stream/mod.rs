@@ -7,23 +7,29 @@
 //! | `delete` | `[key, null]` | |
 //! | `watch` | `{"after": position}` | `[[position, key, value], …]` |
 //!
-//! Positions are above 0, and need not be consecutive. The value of a deletion is null. An element whose key is null
-//! announces a *gap*: the changes up to its position are no longer available.
+//! Positions are above 0, and need not be consecutive. Several changes may share one. The value of a deletion is null. An
+//! element whose key is null announces a *gap*: the changes up to its position are no longer available.
 
 mod missing;
+mod positions;
 mod rules;
 mod stalls;
 mod stream;
 
 use super::Patience;
-use crate::{Budget, CheckResult, Checker, OnPrefix, Record, Remark, Rounds, history::Invocation, promise::Ending};
+use crate::{
+    Backlog, Budget, CheckResult, Checker, OnPrefix, Record, Remark, Rounds, history::Invocation, promise::Ending,
+};
 use missing::Missing;
 use rules::Judged;
 use serde_json::json;
+use std::time::Duration;
 use stream::Stream;
 
-/// How long a final watch waits for a change. Its client is new, so the server has to find the position first.
+/// How long a final watch waits for a change at first.
 const FINAL_WAIT_MS: u64 = 250;
+/// The wait grows by this factor after an empty answer. So it has reached the time for recovery when that time is over.
+const WAIT_GROWTH: u64 = 4;
 
 #[derive(Clone, Copy, Debug)]
 pub struct ChangeStream {
@@ -34,6 +40,8 @@ pub struct ChangeStream {
 
 struct Judgement {
     changes: u64,
+    /// The updates that a watcher got.
+    delivered: u64,
     repeats: u64,
     missing: Missing,
     /// The watchers that were waiting for a known change at their end.
@@ -51,6 +59,26 @@ impl ChangeStream {
         ChangeStream::watch(after, FINAL_WAIT_MS)
     }
 
+    /// Returns how long the system may rightly hold back its answer to an operation.
+    pub fn wait_of(operation: &Invocation) -> Duration {
+        Duration::from_millis(operation.value["wait_ms"].as_u64().unwrap_or_default())
+    }
+
+    /// Returns a final watch with the shortest wait, and any other operation as it is.
+    pub fn without_long_wait(operation: &Invocation) -> Invocation {
+        let mut short = operation.clone();
+        if ChangeStream::wait_of(operation) > Duration::from_millis(FINAL_WAIT_MS) {
+            short.value["wait_ms"] = FINAL_WAIT_MS.into();
+        }
+        short
+    }
+
+    fn next_wait_ms(&self, stream: &Stream<'_>, ending: Ending) -> u64 {
+        let empty = stream.watches.iter().filter(|watch| ending.is_final(watch.operation) && watch.is_empty());
+        let longest = empty.filter_map(|watch| watch.operation.input["wait_ms"].as_u64()).max().unwrap_or_default();
+        longest.saturating_mul(WAIT_GROWTH).min(self.patience.recovery.as_millis() as u64).max(FINAL_WAIT_MS)
+    }
+
     fn ending(&self, record: &Record) -> Ending {
         Ending::of(record, self.patience.recovery, |operation| operation.f != "watch")
     }
@@ -62,7 +90,8 @@ impl ChangeStream {
         let stalled = stalls::of_workload(stream, &log, record, self.patience)?;
         stalls::of_finals(stream, &log, ending, self.patience)?;
         missing.unread.extend(stalls::unread(stream, &log, record.end_of_workload()));
-        Ok(Judgement { changes: log.entries.len() as u64, repeats: log.repeats, missing, stalled })
+        let delivered = log.times.iter().filter(|times| **times > 0).count() as u64;
+        Ok(Judgement { changes: log.entries.len() as u64, delivered, repeats: log.repeats, missing, stalled })
     }
 }
 
@@ -104,7 +133,13 @@ impl Checker for ChangeStream {
         let Ok(judgement) = self.judge(&stream, record) else { return Vec::new() };
         let mut positions = judgement.missing.unread;
         positions.extend(stream.final_gaps(record.end_of_workload()));
-        positions.into_iter().map(ChangeStream::final_watch).collect()
+        let wait_ms = self.next_wait_ms(&stream, self.ending(record));
+        positions.into_iter().map(|after| ChangeStream::watch(after, wait_ms)).collect()
+    }
+
+    fn backlog(&self, record: &Record) -> Backlog {
+        let Ok(stream) = Stream::read(&record.operations) else { return Backlog::default() };
+        Backlog { progress: self.judge(&stream, record).map_or(0, |judgement| judgement.delivered), failure: None }
     }
 
     fn remarks(&self, record: &Record) -> Vec<Remark> {

@@ -1,18 +1,19 @@
 //! The rules for the changes that watchers got. Answers that keep them are parts of one log.
 
-use super::stream::{Change, Stream, Update, Watch};
+use super::{
+    positions::{Batch, Positions, positions},
+    stream::{Stream, Update, Watch},
+};
 use crate::{
     IMPOSSIBLE_VALUE, Violation, WitnessOperation,
     history::{EventIndex, Operation, merged},
 };
-use std::collections::BTreeMap;
+use rustc_hash::FxHashMap;
 
 pub const SKIPPED: &str = "Skipped Change";
 const REPEATED: &str = "Repeated Change";
 
 pub type Judged<T = ()> = Result<T, Box<Violation>>;
-/// The change at each position, with the first watch that got it there.
-type Positions<'a> = BTreeMap<u64, (Change<'a>, &'a Watch<'a>)>;
 
 #[derive(Default)]
 pub struct Log<'a> {
@@ -83,45 +84,33 @@ pub fn log_of<'a>(stream: &'a Stream<'a>, may_repeat: bool) -> Judged<Log<'a>> {
     Ok(log)
 }
 
-fn positions<'a>(stream: &'a Stream<'a>) -> Judged<Positions<'a>> {
-    let mut positions = Positions::new();
-    for watch in &stream.watches {
-        for (position, change) in watch.items.iter().filter_map(|&(position, change)| Some((position, change?))) {
-            let (other, first) = *positions.entry(position).or_insert((change, watch));
-            if other != change {
-                let summary = format!("watchers got both `{other}` and `{change}` at position {position}");
-                let proof = vec![sighting(first, position), sighting(watch, position)];
-                return Err(violation("Inconsistent Position", summary, proof));
-            }
-        }
-    }
-    Ok(positions)
-}
-
 impl<'a> Log<'a> {
     pub fn first_after(&self, position: u64) -> Option<&Entry<'a>> {
         self.entries.get(self.entries.partition_point(|entry| entry.position <= position))
     }
 
     /// Each answer has to go on where its watcher was, without leaving out a change that another one got.
-    fn add_ranges(&mut self, stream: &Stream<'_>, positions: &Positions<'_>, may_repeat: bool) -> Judged {
+    fn add_ranges(&mut self, stream: &'a Stream<'a>, positions: &Positions<'_>, may_repeat: bool) -> Judged {
         let (mut known, mut passed) = (Vec::new(), Vec::new());
         for watch in &stream.watches {
             let mut last = watch.after;
-            for &(position, change) in &watch.items {
-                match change {
-                    None => {}
-                    Some(_) if position > last => {
-                        check_step(watch, (last, position), positions)?;
-                        known.push((last, position));
+            for batch in Batch::all_of(watch) {
+                let position = batch.position;
+                if batch.is_new() && !batch.is_gap() {
+                    check_step(watch, (last, position), positions)?;
+                    known.push((last, position));
+                }
+                last = last.max(position);
+                for (change, copies) in batch.copies() {
+                    if batch.is_new() && (copies == 1 || copies <= stream.attempts(change)) {
+                        continue;
                     }
-                    Some(_) if may_repeat => self.repeats += 1,
-                    Some(change) => {
+                    if !may_repeat {
                         let summary = format!("a watcher at position {last} went back to `{change}` at {position}");
                         return Err(violation(REPEATED, summary, vec![sighting(watch, position)]));
                     }
+                    self.repeats += 1;
                 }
-                last = last.max(position);
             }
             passed.push((watch.after, last));
         }
@@ -131,7 +120,8 @@ impl<'a> Log<'a> {
 
     /// Each entry needs an operation that made it.
     fn add_entries(&mut self, stream: &'a Stream<'a>, positions: &Positions<'a>, may_repeat: bool) -> Judged {
-        for (&position, &(change, watch)) in positions.iter().filter(|(_, (change, _))| !change.is_of_harness()) {
+        let changes = positions.values().flat_map(|batch| batch.changes().map(move |change| (batch, change)));
+        for (&Batch { position, watch, .. }, change) in changes.filter(|(_, change)| !change.is_of_harness()) {
             let has_begun = |index: &usize| Some(stream.updates[*index].first.call) < watch.operation.ret;
             let Some(index) = stream.indices.get(&change).copied().filter(has_begun) else {
                 let summary = format!("a watcher got `{change}`, but no client had begun that, or it failed");
@@ -166,30 +156,45 @@ impl<'a> Log<'a> {
 
     /// A change comes after those that were made before it began.
     fn check_order(&self) -> Judged {
-        let Some(mut newest) = self.entries.first() else { return Ok(()) };
-        for entry in &self.entries {
-            if entry.ended() < newest.began() {
-                let summary = format!(
-                    "`{}` was made before `{}` began, but they have the positions {} and {}",
-                    entry.update.change, newest.update.change, entry.position, newest.position
-                );
-                let mut proof = vec![attempt(newest.update, newest.update.first), entry.sighting(), newest.sighting()];
-                proof.extend(entry.acknowledged.map(|operation| attempt(entry.update, operation)));
-                return Err(violation("Order of Changes", summary, proof));
+        let mut newest: Option<&Entry<'_>> = None;
+        let mut newest_of_keys = FxHashMap::default();
+        for batch in self.entries.chunk_by(|one, next| one.position == next.position) {
+            newest_of_keys.clear();
+            for entry in batch {
+                if let Some(newest) = newest {
+                    check_pair(newest, entry)?;
+                }
+                let of_key = newest_of_keys.entry(entry.update.change.key).or_insert(entry);
+                check_pair(of_key, entry)?;
+                if entry.began() > of_key.began() {
+                    *of_key = entry;
+                }
             }
-            if entry.began() > newest.began() {
-                newest = entry;
-            }
+            newest = batch.iter().chain(newest).max_by_key(|entry| entry.began());
         }
         Ok(())
     }
 }
 
-fn check_step(watch: &Watch<'_>, (from, to): (u64, u64), positions: &Positions<'_>) -> Judged {
-    let mut between = positions.range(from + 1..to);
-    let Some((position, (change, other))) = between.find(|(_, (change, _))| !change.is_of_harness()) else {
+fn check_pair(first: &Entry<'_>, second: &Entry<'_>) -> Judged {
+    if second.ended() >= first.began() {
         return Ok(());
-    };
-    let summary = format!("a watcher went from position {from} to {to}, and skipped `{change}` at {position}");
-    Err(violation(SKIPPED, summary, vec![sighting(watch, to), sighting(other, *position)]))
+    }
+    let summary = format!(
+        "`{}` was made before `{}` began, but came after it: they have the positions {} and {}",
+        second.update.change, first.update.change, second.position, first.position
+    );
+    let mut proof = vec![attempt(first.update, first.update.first), second.sighting(), first.sighting()];
+    proof.extend(second.acknowledged.map(|operation| attempt(second.update, operation)));
+    Err(violation("Order of Changes", summary, proof))
+}
+
+fn check_step(watch: &Watch<'_>, (from, to): (u64, u64), positions: &Positions<'_>) -> Judged {
+    for (position, batch) in positions.range(from + 1..to) {
+        if let Some(change) = batch.changes().find(|change| !change.is_of_harness()) {
+            let summary = format!("a watcher went from position {from} to {to}, and skipped `{change}` at {position}");
+            return Err(violation(SKIPPED, summary, vec![sighting(watch, to), sighting(batch.watch, *position)]));
+        }
+    }
+    Ok(())
 }

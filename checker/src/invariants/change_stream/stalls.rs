@@ -56,7 +56,7 @@ fn last_empty_watches<'a>(stream: &'a Stream<'a>, record: &Record) -> BTreeMap<u
     all
 }
 
-/// Judges the final watches, each of which has a new client.
+/// Judges the final watches.
 pub fn of_finals(stream: &Stream<'_>, log: &Log<'_>, ending: Ending, patience: Patience) -> Judged {
     let finals = stream.watches.iter().filter(|watch| ending.is_final(watch.operation));
     let empty = empty_watches(stream, ending);
@@ -78,7 +78,8 @@ pub fn unread(stream: &Stream<'_>, log: &Log<'_>, workload_end: u64) -> Option<u
         let position = reached.entry(watch.operation.node.as_deref()).or_insert(0);
         *position = watch.items.iter().map(|(position, _)| *position).fold(*position, u64::max);
     }
-    let [.., before, last] = log.entries.as_slice() else { return None };
+    let last = log.entries.last()?;
+    let before = log.entries.iter().rfind(|entry| entry.position < last.position)?;
     reached.values().any(|position| *position < last.position).then_some(before.position)
 }
 

@@ -28,11 +28,13 @@ pub struct Update<'a> {
     pub acknowledged: Option<&'a Operation>,
 }
 
+/// A position with its change, or with `None` for a gap.
+pub type Item<'a> = (u64, Option<Change<'a>>);
+
 pub struct Watch<'a> {
     pub operation: &'a Operation,
     pub after: u64,
-    /// Each position with its change, or with `None` for a gap.
-    pub items: Vec<(u64, Option<Change<'a>>)>,
+    pub items: Vec<Item<'a>>,
 }
 
 #[derive(Default)]
@@ -89,6 +91,11 @@ impl<'a> Stream<'a> {
         if has_effect && operation.outcome == Outcome::Ok && is_earliest {
             update.acknowledged = Some(operation);
         }
+    }
+
+    /// Returns how often a change may have been made. The history does not say that of the harness's own.
+    pub fn attempts(&self, change: Change<'a>) -> usize {
+        self.indices.get(&change).map_or(usize::MAX, |index| self.updates[*index].attempts)
     }
 
     /// Returns the gaps with which final watches have ended, and after which none has resumed.

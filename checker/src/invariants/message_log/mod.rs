@@ -11,9 +11,10 @@
 mod log;
 mod rules;
 
+use super::patience::LastProgress;
 use crate::{
-    Budget, CheckResult, Checker, OnPrefix, Record, Remark, Rounds, Violation, history::Invocation, promise::Ending,
-    property::Property, remark::Survivor,
+    Backlog, Budget, CheckResult, Checker, OnPrefix, Record, Remark, Rounds, Violation, history::Invocation,
+    promise::Ending, property::Property, remark::Survivor,
 };
 use log::{COMMIT, LIST, SEND};
 use serde_json::json;
@@ -30,6 +31,8 @@ pub struct MessageLog {
 struct Judgement<'a> {
     keys: u64,
     messages: u64,
+    /// The messages that final polls have shown.
+    polled: u64,
     /// The first violation of each key.
     violations: Vec<Violation>,
     /// The operations whose answers the verdict still needs.
@@ -47,11 +50,14 @@ impl MessageLog {
 
     fn judge<'a>(&self, record: &'a Record) -> Result<Judgement<'a>, String> {
         let ending = Ending::of(record, self.recovery, |operation| operation.f == SEND || operation.f == COMMIT);
-        let mut judgement = Judgement::default();
-        for log in log::read(&record.operations)? {
+        let logs = Vec::from_iter(log::read(&record.operations)?);
+        let polled = Vec::from_iter(logs.iter().flat_map(|log| log.finally_polled(ending).into_values()));
+        let progress = LastProgress { time: polled.iter().copied().max(), recovery: self.recovery };
+        let mut judgement = Judgement { polled: polled.len() as u64, ..Judgement::default() };
+        for log in logs {
             judgement.keys += 1;
             judgement.messages += log.sends.len() as u64;
-            match rules::judge(&log, ending) {
+            match rules::judge(&log, ending, progress) {
                 Ok(needed) => judgement.needed.extend(needed),
                 Err(violation) => judgement.violations.push(*violation),
             }
@@ -95,6 +101,10 @@ impl Checker for MessageLog {
     fn further_operations(&self, record: &Record) -> Vec<Invocation> {
         let judgement = self.judge(record).unwrap_or_default();
         if judgement.violations.is_empty() { [judgement.needed, judgement.wanted].concat() } else { Vec::new() }
+    }
+
+    fn backlog(&self, record: &Record) -> Backlog {
+        Backlog { progress: self.judge(record).unwrap_or_default().polled, failure: None }
     }
 
     fn remarks(&self, record: &Record) -> Vec<Remark> {

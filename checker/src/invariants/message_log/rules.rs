@@ -4,11 +4,12 @@ use super::log::{COMMIT, LIST, Log, POLL, Poll, SEND};
 use crate::{
     Violation, WitnessOperation,
     history::{Invocation, Operation, Outcome},
+    invariants::patience::LastProgress,
     promise::Ending,
     property::Property,
     remark::Survivor,
 };
-use rustc_hash::{FxHashMap, FxHashSet};
+use rustc_hash::FxHashMap;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
@@ -20,13 +21,13 @@ type Judged<T = ()> = Result<T, Box<Violation>>;
 type Entries<'a> = BTreeMap<i64, (&'a Value, &'a Operation)>;
 
 /// Returns the operations whose answers the verdict on this log still needs, or its first violation.
-pub fn judge(log: &Log<'_>, ending: Ending) -> Judged<Vec<Invocation>> {
+pub fn judge(log: &Log<'_>, ending: Ending, progress: LastProgress) -> Judged<Vec<Invocation>> {
     log.check_origins()?;
     let entries = log.entries()?;
     log.polls.iter().try_for_each(|poll| log.check_poll(poll, &entries))?;
     log.check_senders()?;
     log.check_lists(&entries)?;
-    let mut needed = log.check_last_polls(&entries, ending)?;
+    let mut needed = log.check_last_polls(&entries, ending, progress)?;
     needed.extend(log.check_last_lists(ending)?);
     Ok(needed)
 }
@@ -118,16 +119,32 @@ impl<'a> Log<'a> {
         Ok(())
     }
 
+    /// Returns the time at which a final poll first showed each offset.
+    pub fn finally_polled(&self, ending: Ending) -> BTreeMap<i64, u64> {
+        let mut times = BTreeMap::new();
+        for poll in self.polls.iter().filter(|poll| ending.is_final(poll.operation)) {
+            for (offset, _) in &poll.messages {
+                times.entry(*offset).or_insert(poll.operation.last_time());
+            }
+        }
+        times
+    }
+
     /// A final poll shows each acknowledged message. A poll may return few messages, so only one that begins after the
     /// message before it can prove its loss. A consumer does not know of gaps, so that poll is the one to ask for.
-    fn check_last_polls(&self, entries: &Entries<'_>, ending: Ending) -> Judged<Vec<Invocation>> {
-        let finals = || self.polls.iter().filter(|poll| ending.is_final(poll.operation));
-        let seen: FxHashSet<i64> = finals().flat_map(|poll| &poll.messages).map(|(offset, _)| *offset).collect();
-        let late = finals().filter(|poll| ending.is_late(poll.operation));
+    fn check_last_polls(
+        &self,
+        entries: &Entries<'_>,
+        ending: Ending,
+        progress: LastProgress,
+    ) -> Judged<Vec<Invocation>> {
+        let seen = self.finally_polled(ending);
+        let is_overdue = |poll| ending.is_late(poll) && progress.is_long_before(poll);
+        let late = self.polls.iter().filter(|poll| is_overdue(poll.operation));
         let late: FxHashMap<i64, &Operation> = late.map(|poll| (poll.from, poll.operation)).collect();
         let mut needed = Vec::new();
         for &(send, offset) in &self.sends {
-            let Some(offset) = offset.filter(|offset| !seen.contains(offset)) else { continue };
+            let Some(offset) = offset.filter(|offset| !seen.contains_key(offset)) else { continue };
             let from = entries.range(..offset).next_back().map_or(offset.min(0), |(before, _)| before + 1);
             if let Some(poll) = late.get(&from).or(late.get(&offset)) {
                 let what = format!("{} was acknowledged at offset {offset}, and no final poll shows it", send.input[1]);

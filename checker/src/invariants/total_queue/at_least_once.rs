@@ -6,18 +6,16 @@
 
 use super::{Element, Queue, lost, queues, unexpected};
 use crate::{
-    Budget, CheckResult, Checker, FifoQueue, OnPrefix, Record, Rounds, Violation, Witness, WitnessOperation,
+    Backlog, Budget, CheckResult, Checker, FifoQueue, OnPrefix, Record, Rounds, Violation, Witness, WitnessOperation,
     history::{Invocation, Operation},
     impossible::impossible_value,
+    invariants::{drain::Drain, patience::LastProgress},
     promise::Ending,
     text::{named, time},
     values::other_form,
 };
 use serde_json::json;
-use std::time::Duration;
-
-/// The greatest number of dequeues that are asked for at once in order to get past the duplicates in a queue.
-const EXTRA_MAX: usize = 64;
+use std::{collections::BTreeMap, time::Duration};
 
 /// The checker for queues with the operations of [`super::TotalQueue`].
 #[derive(Clone, Copy, Debug, Default)]
@@ -40,18 +38,40 @@ impl AtLeastOnce {
     /// The name of this checker in the results.
     pub const NAME: &str = "at-least-once";
 
+    fn last_progress(self, queues: &BTreeMap<String, Queue<'_>>, ending: Ending) -> LastProgress {
+        let time = queues.values().filter_map(|queue| queue.drain(ending).last_progress).max();
+        LastProgress { time, recovery: self.recovery }
+    }
+
     fn ending(self, record: &Record) -> Ending {
         Ending::of(record, self.recovery, |operation| operation.f == "enqueue")
     }
 }
 
 impl<'a> Queue<'a> {
-    fn fate(&self, ending: Ending) -> Fate<'a> {
+    fn drain(&self, ending: Ending) -> Drain {
+        let enqueued = self.elements.iter().filter(|element| element.attempts > 0);
+        Drain::of(enqueued.map(|element| element.taken.as_slice()), ending)
+    }
+
+    /// Returns whether the queue has neither drained nor lost an element.
+    fn is_open(&self, ending: Ending, progress: LastProgress) -> bool {
+        match self.fate(ending, progress) {
+            Fate::Open => true,
+            Fate::Lost(_) => false,
+            Fate::Delivered => {
+                let drain = self.drain(ending);
+                drain.has_repeats() && self.emptied.is_some_and(|empty| !drain.has_settled(empty, progress.recovery))
+            }
+        }
+    }
+
+    fn fate(&self, ending: Ending, progress: LastProgress) -> Fate<'a> {
         let taken = self.elements.iter().flat_map(|element| &element.taken);
         let is_last = |empty: &&Operation| taken.clone().all(|it| it.call == empty.call || it.ret < Some(empty.call));
         match self.emptied.filter(|empty| ending.is_final(empty)).filter(is_last) {
             Some(_) if self.missing().len() <= self.excuses() => Fate::Delivered,
-            Some(empty) if ending.is_late(empty) => Fate::Lost(empty),
+            Some(empty) if ending.is_late(empty) && progress.is_long_before(empty) => Fate::Lost(empty),
             _ => Fate::Open,
         }
     }
@@ -97,6 +117,7 @@ impl Checker for AtLeastOnce {
             Err(reason) => return CheckResult::unfit(reason),
         };
         let (ending, mut violations) = (self.ending(record), Vec::new());
+        let progress = self.last_progress(&queues, ending);
         let [mut acknowledged, mut taken, mut duplicates, mut lost, mut excused, mut waiting] = [0; 6];
         for (key, queue) in &queues {
             for element in &queue.elements {
@@ -106,7 +127,7 @@ impl Checker for AtLeastOnce {
                 violations.extend(queue.invented(key, element));
             }
             let missing = queue.missing().len();
-            match queue.fate(ending) {
+            match queue.fate(ending, progress) {
                 Fate::Delivered => excused += missing,
                 Fate::Open => waiting += missing,
                 Fate::Lost(empty) => {
@@ -145,17 +166,30 @@ impl Checker for AtLeastOnce {
 
     fn further_operations(&self, record: &Record) -> Vec<Invocation> {
         let (ending, mut dequeues) = (self.ending(record), Vec::new());
-        for (key, queue) in queues(&record.operations).unwrap_or_default() {
-            if matches!(queue.fate(ending), Fate::Open) {
-                // The more has come out since the queue was last empty, the more duplicates may follow.
-                let taken = queue.elements.iter().flat_map(|element| &element.taken);
-                let since = |taken: &&&Operation| queue.emptied.is_none_or(|empty| empty.call < taken.call);
-                let extra = taken.filter(|taken| ending.is_final(taken)).filter(since).count().min(EXTRA_MAX);
-                let is_seen_empty = queue.emptied.is_some_and(|empty| ending.is_final(empty)) && extra == 0;
-                let count = if is_seen_empty { 1 } else { queue.missing().len() + 2 * extra + 1 };
-                dequeues.extend(std::iter::repeat_n(Invocation::new("dequeue", json!([key, null])), count));
+        let queues = queues(&record.operations).unwrap_or_default();
+        let progress = self.last_progress(&queues, ending);
+        for (key, queue) in queues {
+            if !queue.is_open(ending, progress) {
+                continue;
             }
+            let taken = queue.elements.iter().flat_map(|element| &element.taken).copied();
+            let last = taken.chain(queue.emptied).map(|dequeue| dequeue.call_time).max().unwrap_or_default();
+            let least = queue.drain(ending).requests(last);
+            let is_seen_empty = queue.emptied.is_some_and(|empty| ending.is_final(empty));
+            let count = if is_seen_empty { least } else { least + queue.missing().len() };
+            dequeues.extend(std::iter::repeat_n(Invocation::new("dequeue", json!([key, null])), count));
         }
         dequeues
+    }
+
+    fn backlog(&self, record: &Record) -> Backlog {
+        let ending = self.ending(record);
+        let queues = queues(&record.operations).unwrap_or_default();
+        let progress = self.last_progress(&queues, ending);
+        let open = queues.iter().find(|(_, queue)| queue.is_open(ending, progress));
+        Backlog {
+            progress: queues.values().map(|queue| queue.drain(ending).progress).sum(),
+            failure: open.map(|(key, queue)| queue.drain(ending).failure(key, queue.missing().len())),
+        }
     }
 }

@@ -50,6 +50,29 @@ fn each_rule_is_named_and_only_repeats_can_be_allowed() {
 }
 
 #[test]
+fn changes_may_share_a_position_if_each_watcher_gets_all_of_them() {
+    let [one, two, other] = [json!([5, "k", 1]), json!([5, "k", 2]), json!([5, "other", 3])];
+    let whole = json!([one, two, other]);
+    for (answers, property) in [
+        (json!([whole, whole]), None),
+        (json!([[other, one, two], whole]), None),
+        (json!([whole, [one, two]]), Some("Inconsistent Position")),
+        (json!([[one, two], whole]), Some("Inconsistent Position")),
+        (json!([whole, [two, one, other]]), Some("Inconsistent Position")),
+        (json!([[two, one, other]]), Some("Order of Changes")),
+        (json!([[one, other]]), Some("Skipped Change")),
+        (json!([whole, [one, two, other, one]]), Some("Repeated Change")),
+    ] {
+        let mut story = Story::with_writes(3);
+        story.0.operations[2].input = json!(["other", 3]).into();
+        for answer in answers.as_array().unwrap() {
+            story.watch(0, answer.clone());
+        }
+        assert_eq!(story.property(&ONCE).as_deref(), property, "{answers}");
+    }
+}
+
+#[test]
 fn a_stream_that_stops_is_accused_only_after_the_time_for_recovery() {
     let mut story = Story::with_writes(2);
     story.end_workload();

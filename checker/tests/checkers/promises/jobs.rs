@@ -17,7 +17,10 @@ fn the_time_for_recovery_counts_from_the_last_delivery_that_may_have_happened() 
         (0..3).for_each(|_| _ = story.add(1, "take", (), ()));
         end_as(story.add(1, "take", (), json!([1, "receipt"])), outcome);
         (0..5).for_each(|_| _ = story.add(2, "take", (), ()));
-        assert_eq!((story.check(&jobs).verdict, jobs.further_operations(&story.0).len()), (Verdict::Unknown, 1));
+        assert_eq!(
+            (story.check(&jobs).verdict, jobs.further_operations(&story.0).is_empty()),
+            (Verdict::Unknown, false)
+        );
         story.add(2, "take", (), ());
         assert_eq!(story.property(&jobs).as_deref(), Some("Lost Job"));
         assert_eq!(jobs.further_operations(&story.0), []);

@@ -34,6 +34,16 @@ impl OperationKind {
         }
     }
 
+    /// Returns the functions that a system has to refuse if their condition does not hold.
+    pub fn conditional_functions(self) -> &'static [&'static str] {
+        match self {
+            OperationKind::Data(DataType::Register) => &["cas"],
+            OperationKind::Data(DataType::Lock) => &["acquire", "release"],
+            OperationKind::Lease => &["grant", "renew"],
+            _ => &[],
+        }
+    }
+
     fn extended(self) -> OperationKind {
         match self {
             OperationKind::Data(_) => self,

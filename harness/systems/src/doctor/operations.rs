@@ -171,10 +171,26 @@ pub struct Miss {
 }
 
 impl Try {
-    /// `kept` is the value of [`KEPT`].
-    pub async fn with(&self, client: &mut dyn Client, limit: Duration, kept: &mut Value) -> Result<(), Miss> {
-        let operation = Invocation { value: with_kept(&self.operation.value, kept), ..self.operation.clone() };
-        let answer = client.call(&operation, limit).await;
+    /// Returns whether the operation waits for a change.
+    pub fn waits(&self) -> bool {
+        self.operation.value["wait_ms"].is_u64()
+    }
+
+    /// `kept` is the value of [`KEPT`]. An operation that waits does so for longer than its earlier tries have `waited`.
+    pub async fn with(
+        &self,
+        client: &mut dyn Client,
+        limit: Duration,
+        waited: Duration,
+        kept: &mut Value,
+    ) -> Result<(), Miss> {
+        let mut operation = Invocation { value: with_kept(&self.operation.value, kept), ..self.operation.clone() };
+        let mut wait = Duration::ZERO;
+        if let Some(least_ms) = operation.value["wait_ms"].as_u64() {
+            wait = Duration::from_millis(least_ms).max(2 * waited);
+            operation.value["wait_ms"] = json!(wait.as_millis() as u64);
+        }
+        let answer = client.call(&operation, limit + wait).await;
         let (completion, Invocation { f, value }) = (answer.completion, &operation);
         let error = completion.error.unwrap_or_default();
         let has_differed = [MISMATCH, UNCONFIRMED_MISMATCH].contains(&error.as_str());

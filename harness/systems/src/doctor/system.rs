@@ -200,14 +200,16 @@ impl Subject<'_> {
         let (mut process, mut current, mut times, mut kept) = (0, client(0), Vec::new(), 0.into());
         for one in tries {
             let (first, begun) = (process, Instant::now());
+            let recovery = Duration::from_millis(self.cluster.test().recovery_ms);
+            let patience = if one.waits() { recovery } else { 2 * self.timeout() };
             loop {
                 current.prepare().await;
                 // The first operation on a key may have to create a table or a queue.
                 let (start, limit) = (Instant::now(), self.timeout().max(self.cluster.profile().fail_over));
-                let Err(miss) = one.with(&mut *current, limit, &mut kept).await else {
+                let Err(miss) = one.with(&mut *current, limit, begun.elapsed(), &mut kept).await else {
                     break times.push(format!("{} {}", one.operation.f, since(start)));
                 };
-                if !miss.is_harmless || process - first >= homes as u64 && begun.elapsed() > 2 * self.timeout() {
+                if !miss.is_harmless || process - first >= homes as u64 && begun.elapsed() > patience {
                     return Err(miss.sentence);
                 }
                 process += 1;

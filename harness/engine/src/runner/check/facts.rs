@@ -53,6 +53,7 @@ pub(crate) struct Facts {
     pub(crate) sources: Sources,
     pub(crate) recorded: Recorded,
     pub(crate) checkers: Vec<Box<dyn Checker>>,
+    pub(crate) conditional_functions: &'static [&'static str],
     pub(crate) profile: Profile,
     pub(crate) progress: Progress,
     /// Whether the faults come from a schedule, and not from the test's nemeses.

@@ -3,7 +3,7 @@
 use super::{
     facts::Facts,
     fail_over,
-    shown::{Service, untested, untested_operations},
+    shown::{Service, never_refused, untested, untested_operations},
     traffic,
     warnings::late_service,
 };
@@ -58,6 +58,7 @@ pub(crate) fn of_operations(
         // The remarks of checkers assume a correct history.
         if facts.checkers.iter().all(|checker| is_content(checker.name())) {
             remarks.extend(unseen);
+            remarks.extend(facts.conditional_functions.iter().filter_map(|function| never_refused(function, record)));
             remarks.extend(facts.checkers.iter().flat_map(|checker| checker.remarks(record)));
         }
         gaps.extend(kind_of(test).gaps(record, &facts.command_ends, remarks));

@@ -99,6 +99,7 @@ impl TestRun<'_> {
             sources,
             recorded: clients.history.recorded(),
             checkers: judging::checkers(&*self.workload, self.test, (!profile.has_trace).then_some(self.run)),
+            conditional_functions: self.workload.conditional_functions(),
             profile: profile.clone(),
             are_scheduled: self.test.is_cued() || plan != nemesis::plan_for(&**self.system, self.test),
             are_named: nemesis::are_named(self.test, &**self.system),

@@ -2,7 +2,7 @@
 //! effect and operations succeeded during that fault. If its faults stop all nodes, it is tested if data survived one.
 
 use crate::{
-    checker::{Record, is_served, outlived},
+    checker::{Record, Remark, is_served, outlived},
     history::{Effect, Fault, Operation, Outcome},
     runner::workload::actors::kind_of,
     test::Test,
@@ -114,6 +114,16 @@ fn ceased(function: &str, tries: &[&Operation], record: &Record) -> Option<(Stri
         "no `{function}` worked after {seconds:.1} s ({count} tried without a fault), although other operations did: {error}"
     );
     Some((sentence, vain(record.fail_over.as_nanos() as u64) >= VAIN_TRIES_MIN))
+}
+
+/// Returns a decisive remark if each request of a conditional function succeeded. A system without the condition does the same.
+pub(crate) fn never_refused(function: &str, record: &Record) -> Option<Remark> {
+    let tries = || record.operations.iter().filter(|operation| operation.f == function);
+    if tries().next().is_none() || tries().any(|operation| operation.outcome != Outcome::Ok) {
+        return None;
+    }
+    let sentence = format!("no `{function}` was refused ({} tried), so its condition was not tested", tries().count());
+    Some(Remark { sentence, example: String::new(), is_decisive: true })
 }
 
 /// Returns whether the fault was planned to last less than two election timeouts.
@@ -232,6 +242,14 @@ mod tests {
         };
         assert_eq!([gaps("refused", 150, 50), gaps("refused", 150, 300)], [[true], [false]]);
         assert!(gaps("refused", 390, 50).is_empty() && gaps("mismatch", 150, 50).is_empty());
+    }
+
+    #[test]
+    fn a_condition_is_not_tested_if_each_request_succeeded() {
+        let remark =
+            |function, last| never_refused(function, &record(Vec::new(), &[(1, 2, EventType::Ok), (3, 4, last)]));
+        assert!(remark("read", EventType::Ok).is_some_and(|remark| remark.is_decisive));
+        assert_eq!([remark("read", EventType::Fail), remark("cas", EventType::Ok)], [None, None]);
     }
 
     #[test]

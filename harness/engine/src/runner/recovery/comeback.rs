@@ -1,8 +1,11 @@
 //! Checks that a cluster has come back whole after the faults: each node is ready, and all acknowledged data can be read.
 
-use super::final_reads::{FinalReads, Reader, Unanswered, acknowledged, keys};
+use super::{
+    final_reads::{FinalReads, Reader, Sessions, Unanswered, acknowledged, keys},
+    pacing::Pacing,
+};
 use crate::{
-    checker::{Record, Rounds},
+    checker::{Backlog, Record, Rounds},
     client::ReadConsistency,
     cluster::{Cluster, end::NodeEnd},
     future::join_all,
@@ -25,11 +28,6 @@ use tokio::{sync::watch, task::spawn_blocking, time::timeout};
 const STEADY: Duration = Duration::from_secs(5);
 /// The number of keys that a sentence lists.
 const KEYS_MAX: usize = 3;
-/// The pause before a further round of final reads. It doubles each time, because each round starts new clients.
-const PAUSE_MIN: Duration = Duration::from_millis(100);
-const PAUSE_MAX: Duration = Duration::from_secs(1);
-/// The number of rounds after the time for recovery. Usually the first decides, but a queue may never become empty.
-const LATE_ROUNDS_MAX: u32 = 5;
 
 /// Sentences that name the nodes and keys that the final reads could not read.
 #[derive(Debug, Default)]
@@ -116,10 +114,11 @@ pub(crate) async fn read_finally(
     let rounds = clients.workload.checkers().iter().map(|checker| checker.rounds()).max().unwrap_or(Rounds::One);
     let mut readers = readers(cluster, clients, leaders, limit, rounds);
     let (mut reads, mut shortfalls) = (reads.to_vec(), Shortfalls::default());
-    let (mut deadline, mut late_rounds, mut pause) = (None, 0, PAUSE_MIN);
+    let mut pacing = Pacing::new(limit);
+    let sessions = Sessions::default();
     loop {
         let round = FinalReads::new(clients, &reads, first, limit);
-        let (unanswered, unread) = (round.ask(&readers, stop).await?, round.unread());
+        let (unanswered, unread) = (round.ask(&readers, &sessions, stop).await?, round.unread());
         if !unread.is_empty() {
             shortfalls.note_unread(clients, &unread, &unanswered);
             break;
@@ -130,26 +129,30 @@ pub(crate) async fn read_finally(
             shortfalls.note_unanswered((cluster, clients), rounds, reader, &reads, &left);
             left.reads.is_empty()
         });
-        late_rounds += u32::from(*deadline.get_or_insert_with(|| Instant::now() + limit) < Instant::now());
-        if rounds == Rounds::One || readers.is_empty() || late_rounds > LATE_ROUNDS_MAX {
+        if rounds == Rounds::One || readers.is_empty() {
             break;
         }
         first = round.next_process();
-        reads = further_reads(clients, workload_end).await?;
-        if reads.is_empty() || timeout(pause, told(stop)).await.is_ok() {
+        let (further, backlogs) = further_reads(clients, workload_end).await?;
+        let Some(pause) = pacing.next_pause(backlogs.iter().map(|backlog| backlog.progress).sum()) else {
+            shortfalls.failures.extend(backlogs.into_iter().filter_map(|backlog| backlog.failure));
+            break;
+        };
+        if further.is_empty() || timeout(pause, told(stop)).await.is_ok() {
             break;
         }
-        pause = PAUSE_MAX.min(2 * pause);
+        reads = further;
     }
     Ok(shortfalls)
 }
 
-/// Returns the operations of the next round.
-async fn further_reads(clients: &Clients, workload_end: u64) -> io::Result<Vec<Invocation>> {
+/// Returns the operations of the next round, and the backlog of each checker.
+async fn further_reads(clients: &Clients, workload_end: u64) -> io::Result<(Vec<Invocation>, Vec<Backlog>)> {
     let (checkers, history) = (clients.workload.checkers(), Arc::clone(&clients.history));
     let asked = spawn_blocking(move || {
         let record = Record { operations: history.so_far(), workload_end, ..Record::default() };
-        checkers.iter().flat_map(|checker| checker.further_operations(&record)).collect()
+        let reads = checkers.iter().flat_map(|checker| checker.further_operations(&record)).collect();
+        (reads, checkers.iter().map(|checker| checker.backlog(&record)).collect())
     });
     asked.await.map_err(io::Error::other)
 }

@@ -1,17 +1,19 @@
 //! The final reads: after the faults, each node that answers reads is asked for all keys. A read that fails is repeated as a
-//! new operation, so that no key is left out in silence.
+//! new operation, so that no key is left out in silence. After a timeout, it gets more time, up to that for recovery.
 
 use crate::{
+    checker::ChangeStream,
     client::{Client, home},
     future::join_all,
-    history::{Event, EventType, Invocation, Operation, Outcome, ProcessId},
+    history::{Event, EventType, Invocation, Operation, Outcome, Process, ProcessId},
     lock,
+    outcome::{CallError, Completion},
     runner::{Clients, workload::clients::told},
 };
 use serde_json::Value;
 use std::{
-    collections::{BTreeSet, VecDeque},
-    io,
+    collections::{BTreeMap, BTreeSet, VecDeque},
+    io, mem,
     sync::{Mutex, PoisonError},
     time::{Duration, Instant},
 };
@@ -41,7 +43,19 @@ pub(crate) struct Unanswered {
     pub error: String,
 }
 
-/// The final reads of a run.
+/// What the next round takes over for each [`Reader`], by its home.
+#[derive(Default)]
+pub(crate) struct Sessions(Mutex<BTreeMap<Option<usize>, Session>>);
+
+#[derive(Default)]
+struct Session {
+    /// A subscription may take longer than a round to deliver anything.
+    clients: Vec<(ProcessId, Box<dyn Client>)>,
+    /// The longest time that a successful read took, without the wait that it asked for.
+    slowest: Duration,
+}
+
+/// One round of the final reads.
 pub(crate) struct FinalReads<'a> {
     clients: &'a Clients,
     reads: &'a [Invocation],
@@ -57,6 +71,9 @@ struct Asking {
     left: Unanswered,
     last_success: Instant,
     failures: u32,
+    session: Session,
+    /// The longest timeout that has expired since the last success.
+    expired: Duration,
 }
 
 impl<'a> FinalReads<'a> {
@@ -69,14 +86,36 @@ impl<'a> FinalReads<'a> {
     ///
     /// # Errors
     /// If the history cannot be written.
-    pub async fn ask(&self, readers: &[Reader], stop: &watch::Receiver<bool>) -> io::Result<Vec<Unanswered>> {
+    pub async fn ask(
+        &self,
+        readers: &[Reader],
+        sessions: &Sessions,
+        stop: &watch::Receiver<bool>,
+    ) -> io::Result<Vec<Unanswered>> {
         let clients = (self.clients.concurrency as usize).div_ceil(readers.len().max(1)).min(self.reads.len());
         let asked = readers.iter().map(|reader| async move {
             let left = Unanswered { reads: (0..self.reads.len()).collect(), error: String::new() };
-            let asking = Mutex::new(Asking { left, last_success: Instant::now(), failures: 0 });
-            let worked = join_all((0..clients).map(|_| self.work(reader, &asking, stop))).await;
+            let mut session = lock(&sessions.0).remove(&reader.home).unwrap_or_default();
+            let mut workers = mem::take(&mut session.clients);
+            // This also ends the clients that are not needed, which may hold jobs that they have fetched in advance.
+            workers.resize_with(clients, || {
+                let process = self.process_at(reader.home);
+                (process, self.clients.client(process))
+            });
+            let asking = Mutex::new(Asking {
+                left,
+                last_success: Instant::now(),
+                failures: 0,
+                session,
+                expired: Duration::ZERO,
+            });
+            let worked = join_all(workers.into_iter().map(|worker| self.work(worker, reader, &asking, stop))).await;
             worked.into_iter().collect::<io::Result<()>>()?;
-            Ok(asking.into_inner().unwrap_or_else(PoisonError::into_inner).left)
+            let Asking { left, session, .. } = asking.into_inner().unwrap_or_else(PoisonError::into_inner);
+            if left.reads.is_empty() {
+                lock(&sessions.0).insert(reader.home, session);
+            }
+            Ok(left)
         });
         join_all(asked).await.into_iter().collect()
     }
@@ -91,9 +130,13 @@ impl<'a> FinalReads<'a> {
         *lock(&self.next_process)
     }
 
-    async fn work(&self, reader: &Reader, asking: &Mutex<Asking>, stop: &watch::Receiver<bool>) -> io::Result<()> {
-        let mut process = self.process_at(reader.home);
-        let mut client = self.clients.client(process);
+    async fn work(
+        &self,
+        (mut process, mut client): (ProcessId, Box<dyn Client>),
+        reader: &Reader,
+        asking: &Mutex<Asking>,
+        stop: &watch::Receiver<bool>,
+    ) -> io::Result<()> {
         while !lock(asking).left.reads.is_empty() && !self.gives_up(reader, &lock(asking)) {
             tokio::select! {
                 biased;
@@ -101,17 +144,34 @@ impl<'a> FinalReads<'a> {
                 () = self.clients.prepare(&mut *client) => {}
             }
             let Some(position) = lock(asking).left.reads.pop_front() else { break };
-            let (event, is_unavailable) = self.perform(&mut *client, process, &self.reads[position]).await?;
+            // A client may have a timeout of its own that is shorter than the wait.
+            let read = match lock(asking).failures {
+                0 => self.reads[position].clone(),
+                _ => ChangeStream::without_long_wait(&self.reads[position]),
+            };
+            let timeout = self.timeout(reader, &lock(asking));
+            let start = Instant::now();
+            let mut answer = self.perform(&mut *client, process, &read, timeout, stop).await?;
+            if let Some(next) = self.clients.workload.after_final(&answer.0) {
+                answer = self.perform(&mut *client, process, &next, timeout, stop).await?;
+            }
+            let (event, is_unavailable) = answer;
+            let took = start.elapsed().saturating_sub(ChangeStream::wait_of(&read));
             if event.kind == EventType::Ok {
                 lock(&self.unread).remove(&position);
                 let mut asking = lock(asking);
                 (asking.last_success, asking.failures) = (Instant::now(), 0);
+                asking.session.slowest = asking.session.slowest.max(took);
+                asking.expired = Duration::ZERO;
                 continue;
             }
             let failures = {
                 let mut asking = lock(asking);
                 asking.left.reads.push_back(position);
                 asking.left.error = event.error.unwrap_or_default();
+                if took >= timeout {
+                    asking.expired = asking.expired.max(timeout);
+                }
                 asking.failures += 1;
                 asking.failures
             };
@@ -123,29 +183,51 @@ impl<'a> FinalReads<'a> {
             }
             sleep(PAUSE_MAX.min(PAUSE_STEP * failures)).await;
         }
+        lock(asking).session.clients.push((process, client));
         Ok(())
     }
 
-    /// Performs a read, and the operation that the workload adds to it. Returns the last completion, and whether the node
-    /// was unavailable.
+    /// Returns the completion, and whether the node was unavailable.
     async fn perform(
         &self,
         client: &mut dyn Client,
         process: ProcessId,
-        read: &Invocation,
+        operation: &Invocation,
+        timeout: Duration,
+        stop: &watch::Receiver<bool>,
     ) -> io::Result<(Event, bool)> {
-        let timeout = super::service::patient(self.clients.timeouts[0], self.patience);
-        self.clients.invoke(process, read)?;
-        let answer = self.clients.call(client, process, read, timeout).await?;
-        let Some(next) = self.clients.workload.after_final(&answer.0) else { return Ok(answer) };
-        self.clients.invoke(process, &next)?;
-        self.clients.call(client, process, &next, timeout).await
+        self.clients.invoke(process, operation)?;
+        let interrupted = async {
+            told(stop).await;
+            sleep(self.shortest_timeout()).await;
+        };
+        tokio::select! {
+            biased;
+            answer = self.clients.call(client, process, operation, timeout + ChangeStream::wait_of(operation)) => answer,
+            () = interrupted => {
+                let unknown = Completion::error(operation.value.clone(), &CallError::Timeout);
+                self.clients.counts.add(unknown.outcome);
+                Ok((self.clients.history.complete(Process::Client(process), &operation.f, unknown, None)?, false))
+            }
+        }
+    }
+
+    fn shortest_timeout(&self) -> Duration {
+        super::service::patient(self.clients.timeouts[0], self.patience)
+    }
+
+    fn timeout(&self, reader: &Reader, asking: &Asking) -> Duration {
+        let needed = 2 * asking.expired.max(asking.session.slowest);
+        needed.min(self.patience_with(reader)).max(self.shortest_timeout())
+    }
+
+    fn patience_with(&self, reader: &Reader) -> Duration {
+        if lock(&self.unread).is_empty() { reader.patience } else { self.patience }
     }
 
     fn gives_up(&self, reader: &Reader, asking: &Asking) -> bool {
-        let patience = if lock(&self.unread).is_empty() { reader.patience } else { self.patience };
         asking.failures >= FAILURES_MIN
-            && asking.last_success.elapsed() > patience + self.clients.counts.longest_start()
+            && asking.last_success.elapsed() > self.patience_with(reader) + self.clients.counts.longest_start()
     }
 
     /// Returns a new process with this home.

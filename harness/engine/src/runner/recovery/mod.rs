@@ -4,6 +4,7 @@ pub(super) mod comeback;
 pub(super) mod digests;
 pub(super) mod final_reads;
 pub(super) mod laggards;
+mod pacing;
 pub(super) mod replicas;
 pub(super) mod service;
 

@@ -56,6 +56,10 @@ impl Workload for LongValues {
         self.0.functions()
     }
 
+    fn conditional_functions(&self) -> &'static [&'static str] {
+        self.0.conditional_functions()
+    }
+
     fn generator(&self, test: &RunSpec) -> Box<dyn Generator> {
         self.0.generator(test)
     }

@@ -1,0 +1,83 @@
+//! Follows a queue that may repeat its items while the final reads empty it.
+//!
+//! One empty answer does not show that such a queue has drained, because it hides each item for some time after a delivery.
+
+use crate::{history::Operation, promise::Ending};
+use std::time::Duration;
+
+/// So many final deliveries of an item count as progress. Without a limit, an endless queue would always make progress.
+const COPIES_MAX: usize = 3;
+/// A round has at least so many requests for a queue that may have items. Some queues answer from only a few of their servers.
+const REQUESTS_MIN: usize = 4;
+/// Deliveries this close to the last request show how fast the queue delivers, in ns.
+const RECENT_NS: u64 = 2_000_000_000;
+
+/// All times are in ns.
+#[derive(Default)]
+pub(super) struct Drain {
+    /// The number of final deliveries that count as progress.
+    pub progress: u64,
+    pub last_progress: Option<u64>,
+    last_delivery: u64,
+    final_deliveries: Vec<u64>,
+    /// How long a hidden item may take to come again; `None` if no item has come twice.
+    redelivery: Option<u64>,
+}
+
+impl Drain {
+    /// Takes the deliveries of each item, in the order of their starts.
+    pub fn of<'a>(items: impl Iterator<Item = &'a [&'a Operation]>, ending: Ending) -> Drain {
+        let mut drain = Drain::default();
+        let mut intervals = Vec::new();
+        let mut longest_final = 0;
+        for deliveries in items {
+            for pair in deliveries.windows(2) {
+                let interval = pair[1].last_time().saturating_sub(pair[0].call_time);
+                intervals.push(interval);
+                if ending.is_final(pair[0]) {
+                    longest_final = longest_final.max(interval);
+                }
+            }
+            drain.last_delivery = deliveries.iter().map(|it| it.last_time()).fold(drain.last_delivery, u64::max);
+            for (copy, delivery) in deliveries.iter().filter(|it| ending.is_final(it)).enumerate() {
+                drain.final_deliveries.push(delivery.last_time());
+                if copy < COPIES_MAX {
+                    drain.progress += 1;
+                    drain.last_progress = drain.last_progress.max(Some(delivery.last_time()));
+                }
+            }
+        }
+        // Faults shorten and prolong some intervals, and backoff makes each longer than the one before.
+        intervals.sort_unstable();
+        let median = intervals.get(intervals.len() / 2);
+        drain.redelivery = median.map(|median| median.saturating_mul(2).max(longest_final.saturating_mul(4)));
+        drain
+    }
+
+    pub fn has_repeats(&self) -> bool {
+        self.redelivery.is_some()
+    }
+
+    /// Returns whether a hidden item would have come again before this empty answer.
+    pub fn has_settled(&self, empty: &Operation, recovery: Duration) -> bool {
+        let needed = self.redelivery.map_or(recovery, Duration::from_nanos).min(recovery);
+        Duration::from_nanos(empty.call_time.saturating_sub(self.last_delivery)) >= needed
+    }
+
+    /// Returns the number of requests for the next round. It grows as long as they get items.
+    pub fn requests(&self, now: u64) -> usize {
+        let recent = self.final_deliveries.iter().filter(|time| now.saturating_sub(**time) < RECENT_NS).count();
+        REQUESTS_MIN + recent.min(self.progress as usize)
+    }
+
+    /// Describes a queue that has not drained. `due` is the number of its items that no client has finished.
+    pub fn failure(&self, queue: &str, due: usize) -> String {
+        let repeats = self.final_deliveries.len() as u64 - self.progress;
+        let reason = match (due, repeats) {
+            (0, _) => "it keeps delivering items that clients have finished".to_owned(),
+            (_, 0) => format!("{due} of its items are still not finished"),
+            _ => format!("it keeps delivering the same items, and {due} are still not finished"),
+        };
+        format!("the queue `{queue}` did not drain in the time for recovery (--recovery): {reason}")
+    }
+}
