@@ -32,6 +32,11 @@ fn only_expected_errors_pass() {
         (r#"report $(failed todo 'got 3' | sed 's|<fail|<skipped type="todo"/>&|')"#, 0, "never passed: todo"),
         ("report '<testcase'; sleep 999", 3, "serial_driver_a has left a JUnit file unfinished"),
         ("report $(failed two 'got 3') '<testcase'; sleep 999", 1, "two: got 3"),
+        ("report '<testcase'; echo 1 failed; exit 1", 2, "the JUnit file of serial_driver_a cannot be read"),
+        ("echo Refused; echo 'Test Suites: 1 failed, 1 total'; exit 1", 2, "cannot be read from its output"),
+        ("echo got 3; echo 'Test Suites: 1 failed, 1 total'; exit 1", 1, "got 3"),
+        ("echo '--- FAIL: TestA (0s)'; echo '  a.go:1: Refused'; exit 1", 0, "the rule `expected` excused"),
+        ("echo '--- FAIL: TestRefused (0s)'; echo '  a.go:1: got 3'; exit 1", 1, "TestRefused: a.go:1: got 3"),
         ("report '<testcase'", 2, "the JUnit file of serial_driver_a cannot be read"),
     ] {
         assert_has(&suite(when_down).simulate(OPTIONS, code), &[text]);

@@ -7,8 +7,9 @@ use quick_xml::{
     events::{BytesStart, Event},
 };
 use std::{
+    collections::BTreeSet,
     error::Error,
-    fs,
+    fs, io,
     path::{Path, PathBuf},
 };
 
@@ -24,6 +25,17 @@ pub(super) struct TestCase {
     /// Whether it is marked as not yet working, so that its runner ignores its failures.
     pub is_todo: bool,
     pub failures: Vec<Failure>,
+    pub standard_error: String,
+}
+
+impl TestCase {
+    pub fn has_passed(&self) -> bool {
+        self.failures.is_empty() && !self.is_skipped
+    }
+
+    pub fn has_failed(&self) -> bool {
+        !self.failures.is_empty() && !self.is_todo
+    }
 }
 
 #[derive(Debug, Default, PartialEq)]
@@ -42,13 +54,21 @@ pub(super) struct Results {
     pub error: Option<String>,
 }
 
-/// Reads a file, or the XML files in a folder. There are no tests if the path does not exist.
+/// Reads a file, or the XML files in a folder and its subfolders. There are no tests if the path does not exist.
 pub(super) fn read(path: &Path) -> Results {
     let mut results = Results::default();
-    let files = files_at(path).unwrap_or_else(|error| {
-        results.error = Some(error.to_string());
-        Vec::new()
-    });
+    let mut files = Vec::new();
+    if path.is_dir() {
+        results.error = list_files(path, &mut BTreeSet::new(), &mut files).err().map(|error| error.to_string());
+        let has_files = !files.is_empty();
+        files.retain(|file| file.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("xml")));
+        files.sort();
+        if has_files && files.is_empty() {
+            results.error = Some("no name in its folder ends with .xml".to_owned());
+        }
+    } else if path.symlink_metadata().is_ok() {
+        files.push(path.to_owned());
+    }
     let mut bytes_left = BYTES_MAX;
     for file in files {
         if let Err(error) = text_of(&file, &mut bytes_left).and_then(|text| parse(&text, &mut results.tests)) {
@@ -62,14 +82,20 @@ pub(super) fn remove(path: &Path) {
     let _only_takes_space = if path.is_dir() { fs::remove_dir_all(path) } else { fs::remove_file(path) };
 }
 
-fn files_at(path: &Path) -> Outcome<Vec<PathBuf>> {
-    if !path.is_dir() {
-        return Ok(Vec::from_iter(path.exists().then(|| path.to_owned())));
+/// `visited` has the folders so far, because links may form a cycle.
+fn list_files(folder: &Path, visited: &mut BTreeSet<PathBuf>, files: &mut Vec<PathBuf>) -> io::Result<()> {
+    if !visited.insert(folder.canonicalize()?) {
+        return Ok(());
     }
-    let mut files: Vec<_> = fs::read_dir(path)?.map(|entry| Ok(entry?.path())).collect::<Outcome<_>>()?;
-    files.retain(|file| file.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("xml")));
-    files.sort();
-    Ok(files)
+    for entry in fs::read_dir(folder)? {
+        let path = entry?.path();
+        if path.is_dir() {
+            list_files(&path, visited, files)?;
+        } else {
+            files.push(path);
+        }
+    }
+    Ok(())
 }
 
 fn text_of(file: &Path, bytes_left: &mut u64) -> Outcome<String> {
@@ -87,9 +113,11 @@ fn parse(text: &str, tests: &mut Vec<TestCase>) -> Outcome<()> {
     reader.config_mut().expand_empty_elements = true;
     let mut open = None;
     let (mut depth, mut has_suite) = (0_usize, false);
+    let (mut counts_failures, mut has_failure) = (false, false);
     loop {
         match reader.read_event()? {
             Event::Start(element) if is_failure(&element) => {
+                has_failure = true;
                 let failure = read_failure(&element, &mut reader)?;
                 match &mut open {
                     Some(TestCase { failures, .. }) => failures.push(failure),
@@ -100,10 +128,20 @@ fn parse(text: &str, tests: &mut Vec<TestCase>) -> Outcome<()> {
                     }),
                 }
             }
+            Event::Start(element) if element.local_name().as_ref() == b"system-err" => {
+                let text = read_content(&element, &mut reader)?;
+                open.iter_mut().for_each(|test| test.standard_error += &text);
+            }
+            Event::Start(element) if element.local_name().as_ref() == b"system-out" && open.is_none() => {
+                add_panic(&read_content(&element, &mut reader)?, tests);
+            }
             Event::Start(element) => {
                 depth += 1;
                 match element.local_name().as_ref() {
-                    b"testsuite" | b"testsuites" => has_suite = true,
+                    b"testsuite" | b"testsuites" => {
+                        has_suite = true;
+                        counts_failures |= attribute(&element, "failures")?.parse().is_ok_and(|count: u64| count > 0);
+                    }
                     b"testcase" => {
                         tests.extend(open.replace(TestCase { name: name(&element)?, ..TestCase::default() }))
                     }
@@ -120,9 +158,19 @@ fn parse(text: &str, tests: &mut Vec<TestCase>) -> Outcome<()> {
             }
             Event::Eof if depth > 0 => return Err("it ends within an element".into()),
             Event::Eof if !has_suite => return Err("it has no element `testsuite`".into()),
+            Event::Eof if counts_failures && !has_failure => return Err("it counts failures, but has none".into()),
             Event::Eof => return Ok(()),
             _ => {}
         }
+    }
+}
+
+/// go-junit-report leaves the panic of the last failed test in the output of its suite.
+fn add_panic(output: &str, tests: &mut [TestCase]) {
+    let failure = tests.iter_mut().rev().find_map(|test| test.failures.last_mut());
+    let start = output.find("panic: ").filter(|at| output[*at..].contains("\ntesting.tRunner"));
+    if let (Some(failure), Some(start)) = (failure, start) {
+        failure.text = format!("{}\n{}", failure.text, &output[start..]);
     }
 }
 
@@ -145,18 +193,27 @@ fn name(test: &BytesStart<'_>) -> Outcome<String> {
 }
 
 fn read_failure(element: &BytesStart<'_>, reader: &mut Reader<&[u8]>) -> Outcome<Failure> {
+    let text = read_content(element, reader)?;
+    Ok(Failure { kind: attribute(element, "type")?, message: attribute(element, "message")?, text })
+}
+
+fn read_content(element: &BytesStart<'_>, reader: &mut Reader<&[u8]>) -> Outcome<String> {
     let mut text = String::new();
     loop {
         match reader.read_event()? {
             Event::Text(part) => text += &part.xml10_content()?,
             Event::CData(part) => text += &part.xml10_content()?,
-            Event::GeneralRef(name) => text += &unescape(&format!("&{};", name.decode()?))?,
+            Event::GeneralRef(name) => {
+                // Some runners escape characters that XML does not have.
+                let reference = format!("&{};", name.decode()?);
+                text += unescape(&reference).as_deref().unwrap_or(&reference);
+            }
             Event::End(end) if end.name() == element.name() => break,
             Event::Eof => return Err("it ends within an element".into()),
             _ => {}
         }
     }
-    Ok(Failure { kind: attribute(element, "type")?, message: attribute(element, "message")?, text })
+    Ok(text)
 }
 
 #[cfg(test)]
@@ -202,6 +259,23 @@ mod tests {
         let Results { tests, error } = read(folder.path());
         assert_eq!(Vec::from_iter(tests.iter().map(|test| &test.name)), ["whole", "a", "c.last"]);
         assert_eq!(error.as_deref(), Some("it has no element `testsuite`"));
+    }
+
+    #[test]
+    fn results_are_found_in_subfolders_or_known_to_be_unread() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let module = folder.path().join("module");
+        fs::create_dir(&module).expect("a folder");
+        std::os::unix::fs::symlink("..", module.join("cycle")).expect("a link");
+        for (name, text, tests, has_error) in [
+            ("a.junit", file("a", "m", "t"), 0, true),
+            ("a.xml", file("a", "m", "t"), 2, false),
+            ("b.xml", "<testsuite failures='1'/>".to_owned(), 2, true),
+        ] {
+            fs::write(module.join(name), text).expect("written");
+            let results = read(folder.path());
+            assert_eq!((results.tests.len(), results.error.is_some()), (tests, has_error), "{name}");
+        }
     }
 
     proptest! {

@@ -2,6 +2,7 @@
 //! after the exit code 0, `info` if a rule of the verdict excuses another end or if the command hangs, and `fail` otherwise.
 
 mod actors;
+mod console;
 mod ending;
 mod errors;
 mod evidence;

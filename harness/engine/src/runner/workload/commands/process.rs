@@ -38,6 +38,8 @@ const LOG: &str = "output.txt";
 /// can miss it, and it never sees the empty folder below a disk without power. The words after the folder are those of
 /// an interpreter.
 const GATE: &str = r#"read -r _ && cd "$1" && shift && exec "$@" "$0" </dev/null"#;
+/// How much of the end of the output of a failed command is searched for errors.
+const FAILED_OUTPUT_BYTES: u64 = 4 << 20;
 /// How much of the end of its output the log keeps of each command, and the size after which it keeps only failures.
 const OUTPUT_BYTES: u64 = 64 << 10;
 const LOG_BYTES_MAX: u64 = 16 << 20;
@@ -161,6 +163,14 @@ impl CommandRunner<'_> {
     }
 }
 
+pub(super) struct CommandOutput {
+    pub text: String,
+    /// Otherwise the text lacks its start.
+    pub is_whole: bool,
+    /// The lines that explain a failure.
+    pub last_words: Vec<String>,
+}
+
 impl Started<'_> {
     pub fn pid(&self) -> u32 {
         self.child.id()
@@ -185,11 +195,13 @@ impl Started<'_> {
         drivers.inspect(|drivers| {
             drivers.send_modify(|(running, last)| (*running, *last) = (*running - 1, self.begun.elapsed()))
         });
-        let (text, lines) = self.take_output(status)?;
-        let mut finished = self.finished(status, cut.filter(|_| is_killed(status)), &text, lines.clone());
-        self.judge_tests(&mut finished, status, &text, &lines);
+        let output = self.take_output(status)?;
+        let text =
+            &output.text[output.text.floor_char_boundary(output.text.len().saturating_sub(OUTPUT_BYTES as usize))..];
+        let mut finished = self.finished(status, cut.filter(|_| is_killed(status)), text, output.last_words.clone());
+        self.judge_tests(&mut finished, status, &output);
         let success = if status.success() { "ok" } else { "only expected errors" };
-        self.keep_output(&text, finished.completion.outcome, finished.completion.error.as_deref().unwrap_or(success))?;
+        self.keep_output(text, finished.completion.outcome, finished.completion.error.as_deref().unwrap_or(success))?;
         match self.group.exists() {
             true => lock(&self.runner.state).left_behind.push(self.group),
             false => self.assertions.iter().for_each(|file| file.retire_after(status)),
@@ -206,20 +218,21 @@ impl Started<'_> {
         }
     }
 
-    /// Returns the end of the output, and the lines that explain a failure. Removes the file.
-    fn take_output(&self, status: ExitStatus) -> io::Result<(String, Vec<String>)> {
+    /// Reads the output, and removes its file.
+    fn take_output(&self, status: ExitStatus) -> io::Result<CommandOutput> {
         self.log.flush();
         if let Some(failure) = self.log_error.failure(Part::Output, None) {
             return Err(io::Error::other(failure.to_string()));
         }
         let last = (!status.success()).then(|| crash::last_words(&self.output, 0, &self.output.with_file_name(LOG)));
-        let lines =
+        let last_words =
             last.iter().flat_map(|last| last.lines()).filter(|line| !line.trim().is_empty()).map(plain).collect();
         let (mut file, mut bytes) = (File::open(&self.output)?, Vec::new());
-        file.seek(SeekFrom::Start(file.metadata()?.len().saturating_sub(OUTPUT_BYTES)))?;
-        file.take(OUTPUT_BYTES).read_to_end(&mut bytes)?;
+        let most = if status.success() { OUTPUT_BYTES } else { FAILED_OUTPUT_BYTES };
+        let start = file.seek(SeekFrom::Start(file.metadata()?.len().saturating_sub(most)))?;
+        file.take(most).read_to_end(&mut bytes)?;
         fs::remove_file(&self.output)?;
-        Ok((String::from_utf8_lossy(&bytes).into_owned(), lines))
+        Ok(CommandOutput { text: String::from_utf8_lossy(&bytes).into_owned(), is_whole: start == 0, last_words })
     }
 
     /// Adds the end of the output to the log.

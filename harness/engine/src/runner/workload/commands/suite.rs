@@ -1,10 +1,11 @@
 //! Judges the tests that a command reports, and the errors that are expected under faults.
 
 use super::{
+    console,
     ending::Finished,
-    errors,
+    errors::{self, Error, Judgement},
     junit::{self, Results, TestCase},
-    process::Started,
+    process::{CommandOutput, Started},
 };
 use crate::{
     history::Outcome,
@@ -35,7 +36,8 @@ pub(super) struct Suites {
     tests: BTreeMap<String, bool>,
     /// The same for each command that counts as a success.
     commands: BTreeMap<String, bool>,
-    unreadable: BTreeSet<String>,
+    /// The first reason why the results of each command could not be judged.
+    undecided: BTreeMap<String, String>,
     /// The commands that were excused, each with the tests that had failed in them.
     excused: BTreeMap<String, BTreeSet<String>>,
     /// The commands that were excused, and have left an unreadable file.
@@ -45,7 +47,7 @@ pub(super) struct Suites {
 impl Suites {
     pub fn gaps(&self) -> Vec<Gap> {
         let undecided = || GapKind::Undecided { checker: Commands::NAME.to_owned() };
-        let mut gaps = Vec::from_iter(self.unreadable.iter().map(|it| Gap::new(undecided(), Weight::Unknown, it)));
+        let mut gaps = Vec::from_iter(self.undecided.values().map(|it| Gap::new(undecided(), Weight::Unknown, it)));
         for (name, tests) in &self.excused {
             let topic = Topic::ExcusedTests { command: name.clone() };
             gaps.push(Gap::skipped(
@@ -86,46 +88,42 @@ fn runs_under_faults(name: &str) -> bool {
     CommandKind::is(name, CommandKind::DRIVERS) || CommandKind::is(name, &[CommandKind::Anytime])
 }
 
-impl TestCase {
-    fn has_passed(&self) -> bool {
-        self.failures.is_empty() && !self.is_skipped
-    }
-
-    fn has_failed(&self) -> bool {
-        !self.failures.is_empty() && !self.is_todo
-    }
+/// What the failed tests of a command show.
+#[derive(Default)]
+struct Findings {
+    unexpected: Vec<FailedTest>,
+    /// The first reason why a failure may be expected or not.
+    doubt: Option<String>,
 }
 
 impl Started<'_> {
     /// Revises the result of a command by its tests and its errors.
-    pub(super) fn judge_tests(&self, finished: &mut Finished, status: ExitStatus, output: &str, last_words: &[String]) {
+    pub(super) fn judge_tests(&self, finished: &mut Finished, status: ExitStatus, output: &CommandOutput) {
         let results = junit::read(&self.junit);
         if finished.completion.outcome == Outcome::Info {
             return self.judge_unfinished_tests(finished, &results);
         }
-        let Results { tests, error } = results;
-        let suites = &mut lock(&self.runner.state).suites;
-        if let Some(error) = error {
-            suites.unreadable.insert(format!("the JUnit file of {} cannot be read: {error}", self.name));
-        } else {
+        let has_failed = finished.completion.outcome == Outcome::Fail;
+        let mut findings = self.findings(&results.tests);
+        if let Some(error) = &results.error {
+            findings.doubt = Some(format!("the JUnit file of {} cannot be read: {error}", self.name));
+        } else if findings.doubt.is_none() {
             junit::remove(&self.junit);
+        }
+        if has_failed && findings.unexpected.is_empty() && self.may_have_errors() {
+            let errors = self.errors_of_command(status, output, &results, &mut findings);
+            if findings.unexpected.is_empty() {
+                self.judge_errors(finished, errors, &output.last_words);
+            }
+        }
+        finished.fail_for(findings.unexpected);
+        let tests = results.tests;
+        let suites = &mut lock(&self.runner.state).suites;
+        if let Some(doubt) = findings.doubt {
+            suites.undecided.entry(self.name.clone()).or_insert(doubt);
         }
         for test in &tests {
             *suites.tests.entry(test.name.clone()).or_default() |= test.has_passed();
-        }
-        let has_failed = finished.completion.outcome == Outcome::Fail;
-        let failed_tests = self.unexpected_failures(&tests);
-        if !failed_tests.is_empty() {
-            return finished.fail_for(failed_tests);
-        }
-        if has_failed {
-            let failures = tests.iter().filter(|test| test.has_failed()).count();
-            let is_of_runner = |code| RUNNER_CODES.contains(&code) || code as usize == failures;
-            let errors = match failures > 0 && status.code().is_some_and(is_of_runner) {
-                true => errors::beside_tests(output, last_words),
-                false => errors::in_output(output, last_words),
-            };
-            self.judge_errors(finished, errors, last_words);
         }
         if finished.completion.outcome == Outcome::Ok {
             let has_passed = if tests.is_empty() { !has_failed } else { tests.iter().any(TestCase::has_passed) };
@@ -133,9 +131,40 @@ impl Started<'_> {
         }
     }
 
+    /// Returns the errors of a failed command that belong to no test. Adds the tests that only its output has to the findings.
+    fn errors_of_command(
+        &self,
+        status: ExitStatus,
+        output: &CommandOutput,
+        results: &Results,
+        findings: &mut Findings,
+    ) -> Vec<Error> {
+        let failures = results.tests.iter().filter(|test| test.has_failed()).count();
+        let is_of_runner = status.code().is_some_and(|code| RUNNER_CODES.contains(&code) || code as usize == failures);
+        if results.error.is_some() || failures > 0 && is_of_runner {
+            return errors::beside_tests(&output.text);
+        }
+        let Some(tests) = console::failed_tests(&output.text).filter(|_| failures == 0) else {
+            return errors::in_output(&output.text);
+        };
+        *findings = self.findings(&tests);
+        if tests.is_empty() || !output.is_whole {
+            if !errors::lines_of(&output.text).iter().any(|line| self.is_listed(line)) {
+                return errors::in_output(&output.text);
+            }
+            findings.doubt = Some(format!(
+                "the failed tests of {} cannot be read from its output; let it write them to $WHITEWATER_JUNIT",
+                self.name
+            ));
+        } else if !is_of_runner {
+            return errors::in_output(&output.text);
+        }
+        errors::beside_tests(&output.text)
+    }
+
     /// The files stay in the run's folder if they have more than the verdict shows.
     fn judge_unfinished_tests(&self, finished: &mut Finished, results: &Results) {
-        let failed = self.unexpected_failures(&results.tests);
+        let Findings { unexpected: failed, doubt } = self.findings(&results.tests);
         let suites = &mut lock(&self.runner.state).suites;
         if !failed.is_empty() && !finished.was_only_killed() {
             return suites
@@ -143,6 +172,9 @@ impl Started<'_> {
                 .entry(self.name.clone())
                 .or_default()
                 .extend(failed.into_iter().filter_map(|test| test.name));
+        }
+        if let Some(doubt) = doubt.filter(|_| finished.was_only_killed()) {
+            suites.undecided.entry(self.name.clone()).or_insert(doubt);
         }
         finished.fail_for(failed);
         if results.error.is_some() {
@@ -153,34 +185,53 @@ impl Started<'_> {
         }
     }
 
-    fn judge_errors(&self, finished: &mut Finished, errors: Vec<String>, last_words: &[String]) {
+    fn judge_errors(&self, finished: &mut Finished, errors: Vec<Error>, last_words: &[String]) {
         let Some(error) = errors.into_iter().find(|error| !self.expects(error)) else { return finished.excuse() };
         // The verdict might quote the expected error otherwise.
         let has_exited = finished.failure.as_ref().is_some_and(|(_, facts)| facts.manner == Manner::Exit);
-        if has_exited && last_words.iter().any(|line| self.expects(line)) {
-            finished.fail_for(vec![FailedTest { name: None, error, lines: last_words.to_vec() }]);
+        if has_exited && last_words.iter().any(|line| self.is_listed(line)) {
+            finished.fail_for(vec![FailedTest { name: None, error: error.summary, lines: last_words.to_vec() }]);
         }
     }
 
-    fn unexpected_failures(&self, tests: &[TestCase]) -> Vec<FailedTest> {
-        tests.iter().filter(|test| test.has_failed()).filter_map(|test| self.unexpected_failure(test)).collect()
+    fn findings(&self, tests: &[TestCase]) -> Findings {
+        let mut findings = Findings::default();
+        for test in tests.iter().filter(|test| test.has_failed()) {
+            match errors::judge(test, tests, |error| self.expects(error)) {
+                Judgement::Expected => {}
+                Judgement::Unclear(line) => {
+                    findings.doubt.get_or_insert(format!(
+                        "{} failed, and Go does not say whether `{line}` is an error; if it is a log, add it to `expected`",
+                        test.name
+                    ));
+                }
+                Judgement::Unexpected(error, failure) => {
+                    let mut lines = errors::lines_of(&failure.text);
+                    lines.retain(|line| !line.is_empty());
+                    lines.truncate(LINES_MAX);
+                    findings.unexpected.push(FailedTest { name: Some(test.name.clone()), error, lines });
+                }
+            }
+        }
+        findings.doubt.take_if(|_| !findings.unexpected.is_empty());
+        findings
     }
 
-    fn unexpected_failure(&self, test: &TestCase) -> Option<FailedTest> {
-        test.failures.iter().find_map(|failure| {
-            let error = errors::of_test(failure).into_iter().find(|error| !self.expects(error))?;
-            let lines = failure.text.lines().filter(|line| !line.trim().is_empty()).take(LINES_MAX);
-            Some(FailedTest { name: Some(test.name.clone()), error, lines: lines.map(crate::mask::plain).collect() })
-        })
+    fn expects(&self, error: &Error) -> bool {
+        self.may_have_errors() && error.lines().any(|line| self.is_listed(line))
+    }
+
+    fn is_listed(&self, line: &str) -> bool {
+        self.runner.cluster.system().spec().expected_errors.iter().any(|pattern| pattern.occurs_in(line))
     }
 
     /// An error has no time. So it is expected if its command ran during a fault, or before the system had to recover from one.
-    fn expects(&self, error: &str) -> bool {
+    fn may_have_errors(&self) -> bool {
         let cluster = self.runner.cluster;
         let recovery = Duration::from_millis(cluster.test().recovery_ms);
         runs_under_faults(&self.name)
             && cluster.activity.calm_before(self.begun).is_some_and(|calm| calm <= recovery)
-            && cluster.system().spec().expected_errors.iter().any(|pattern| pattern.occurs_in(error))
+            && !cluster.system().spec().expected_errors.is_empty()
     }
 }
 
