@@ -236,12 +236,20 @@ pub fn deadlock(pid: u32) -> Option<Deadlock> {
 pub enum CrashKind {
     BadAccess,
     Abort,
+    /// An exit with one of [`PANIC_CODES`].
+    Panic,
 }
+
+/// The exit codes of Go and Rust after a panic.
+#[doc(hidden)]
+pub const PANIC_CODES: [i32; 2] = [2, 101];
 
 #[doc(hidden)]
 #[derive(Serialize, Deserialize)]
 pub struct PastCrash {
-    pub signal: i32,
+    pub pid: u32,
+    /// The number of the signal, also if its handler has exited, or else the exit code times 256.
+    pub wait_status: i32,
     /// The name of its file.
     pub program: String,
     pub age: Duration,

@@ -7,7 +7,7 @@ mod marks;
 mod read;
 
 pub(crate) use defect::Defect;
-pub use defect::{has_child_with_bad_access, reports_aborted_child};
+pub use defect::{has_child_with_bad_access, reports_aborted_child, reports_child_with_bad_access};
 pub use last_words::{last_words, more_telling};
 pub use marks::{mark, mark_of_lines};
 pub use read::is_logged;

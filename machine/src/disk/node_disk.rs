@@ -240,11 +240,6 @@ impl NodeDisk {
         self.parts.volume.usage().error
     }
 
-    #[doc(hidden)]
-    pub fn first_error_since(&self, since: Instant) -> Option<Instant> {
-        self.parts.volume.usage().error_times.iter().copied().find(|time| *time >= since)
-    }
-
     /// Returns the calls that this disk has refused although real ones serve them.
     #[doc(hidden)]
     pub fn refusals(&self) -> Vec<Refusal> {

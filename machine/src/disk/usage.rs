@@ -23,8 +23,6 @@ pub(super) struct Usage {
     pub has_stored_early: bool,
     /// The last error since the node's last start.
     pub error: Option<DiskError>,
-    /// The times of all errors, in order.
-    pub error_times: Vec<Instant>,
     /// The files that have had an error since the last start.
     failed: BTreeSet<u64>,
     /// The first time after the last error at which one of these was changed.
@@ -67,7 +65,6 @@ impl Usage {
 
     pub fn note_error(&mut self, file: u64) {
         (self.error, self.resumed) = (Some(DiskError { time: Instant::now(), worked: Duration::ZERO }), None);
-        self.error_times.extend(self.error.map(|error| error.time));
         self.failed.insert(file);
     }
 

@@ -16,7 +16,7 @@ mod states;
 pub use crate::history::ProcessState;
 pub use error::WorldError;
 pub use kernel::{keep_as_log, open_output};
-pub use process::{Ended, OwnEnd, ProcessEnd, UnexpectedExit};
+pub use process::{ChildEnd, Ended, OwnEnd, ProcessEnd, UnexpectedExit};
 pub use processes::{Connect, NodeNetwork, ProcessWorld};
 pub use site::{LastWords, MAIN_PROCESS, NodeSpec, PeerSpec, Site, SiteNode};
 #[doc(hidden)]
@@ -182,6 +182,12 @@ pub trait World: Send + Sync {
     /// Returns the unexpected exits with all that is known of them.
     #[doc(hidden)]
     fn process_ends(&self) -> Vec<ProcessEnd> {
+        Vec::new()
+    }
+
+    /// Returns the crashes of the descendants of the nodes' processes since the last call.
+    #[doc(hidden)]
+    fn take_child_ends(&self) -> Vec<ChildEnd> {
         Vec::new()
     }
 

@@ -57,6 +57,15 @@ pub struct ProcessEnd {
     pub was_failure_expected: bool,
 }
 
+/// The crash of a process that a node has started by itself.
+#[doc(hidden)]
+pub struct ChildEnd {
+    /// The process that the harness has started, and from which this one descends.
+    pub root: u32,
+    pub program: String,
+    pub exit: UnexpectedExit,
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

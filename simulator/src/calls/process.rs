@@ -49,7 +49,7 @@ impl Kernel {
     }
 
     pub(super) fn sys_exit_group(&mut self, code: i32) -> Reply {
-        self.note_end_in_handler();
+        self.note_exit_code(code & 0xff);
         let pid = self.thread().pid;
         self.thread().tracee.resume(0);
         self.reap(pid, code & 0xff);

@@ -1,9 +1,9 @@
-//! Notes the processes that abort, or end because of a bad memory access, instruction or division. An exit status may not show
+//! Notes the processes that abort, panic, or end because of a bad memory access, instruction or division. An exit status may not show
 //! that: a handler may print the stack and exit, and a script ends with a code of its own.
 
 use super::Kernel;
 use crate::{
-    guest::{CrashKind, PastCrash},
+    guest::{CrashKind, PANIC_CODES, PastCrash},
     linux::Tid,
 };
 use nix::libc::{SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV};
@@ -15,20 +15,25 @@ const SIGNALS: [i32; 5] = [SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGABRT];
 pub struct Crashes {
     /// The last such signal of each thread. Some runtimes handle them as a routine.
     signals: BTreeMap<Tid, Crash>,
-    /// The last end of each kind and its time, by the child of the first process from which the ended one descends.
-    ends: BTreeMap<(Tid, CrashKind), (i64, Crash)>,
+    /// The last end of each kind with its time and process, by the child of the first process from which the ended one descends.
+    ends: BTreeMap<(Tid, CrashKind), (i64, Tid, Crash)>,
 }
 
 struct Crash {
-    signal: i32,
+    wait_status: i32,
     program: PathBuf,
 }
 
 impl Kernel {
     pub fn last_crash(&self, root: Tid, kind: CrashKind) -> Option<PastCrash> {
-        let (time, Crash { signal, program }) = self.crashes.ends.get(&(root, kind))?;
+        let (time, pid, Crash { wait_status, program }) = self.crashes.ends.get(&(root, kind))?;
         let program = program.file_name().unwrap_or_default().display().to_string();
-        Some(PastCrash { signal: *signal, program, age: Duration::from_nanos((self.now - time).cast_unsigned()) })
+        Some(PastCrash {
+            pid: pid.cast_unsigned(),
+            wait_status: *wait_status,
+            program,
+            age: Duration::from_nanos((self.now - time).cast_unsigned()),
+        })
     }
 
     /// Notes a signal that the current thread is about to get.
@@ -37,15 +42,27 @@ impl Kernel {
             self.note_end_in_handler();
         }
         if SIGNALS.contains(&signal) {
-            let program = fs::read_link(format!("/proc/{}/exe", self.current)).unwrap_or_default();
-            self.crashes.signals.insert(self.current, Crash { signal, program });
+            self.crashes.signals.insert(self.current, self.crash_with(signal));
+        }
+    }
+
+    fn crash_with(&self, wait_status: i32) -> Crash {
+        Crash { wait_status, program: fs::read_link(format!("/proc/{}/exe", self.current)).unwrap_or_default() }
+    }
+
+    /// Notes that the current process is about to exit.
+    pub fn note_exit_code(&mut self, code: i32) {
+        self.note_end_in_handler();
+        if PANIC_CODES.contains(&code) {
+            let lineage = self.process().lineage.clone();
+            self.note_crash(&lineage, self.crash_with(code << 8));
         }
     }
 
     /// The current thread is about to end its process. Linux blocks a signal for as long as its handler runs.
-    pub fn note_end_in_handler(&mut self) {
+    fn note_end_in_handler(&mut self) {
         let last = self.crashes.signals.remove(&self.current);
-        if let Some(crash) = last.filter(|last| is_blocked(self.current, last.signal)) {
+        if let Some(crash) = last.filter(|last| is_blocked(self.current, last.wait_status)) {
             let lineage = self.process().lineage.clone();
             self.note_crash(&lineage, crash);
         }
@@ -54,15 +71,21 @@ impl Kernel {
     /// `code` is the exit code, or 128 and the signal.
     pub(super) fn note_end_by_signal(&mut self, lineage: &[Tid], threads: &[Tid], code: i32) {
         for thread in threads {
-            if let Some(crash) = self.crashes.signals.remove(thread).filter(|last| last.signal == code - 128) {
+            if let Some(crash) = self.crashes.signals.remove(thread).filter(|last| last.wait_status == code - 128) {
                 self.note_crash(lineage, crash);
             }
         }
     }
 
     fn note_crash(&mut self, lineage: &[Tid], crash: Crash) {
-        let kind = if crash.signal == SIGABRT { CrashKind::Abort } else { CrashKind::BadAccess };
-        self.crashes.ends.extend(lineage.get(1).map(|root| ((*root, kind), (self.now, crash))));
+        let kind = match crash.wait_status {
+            SIGABRT => CrashKind::Abort,
+            signal if SIGNALS.contains(&signal) => CrashKind::BadAccess,
+            _ => CrashKind::Panic,
+        };
+        if let (Some(root), Some(pid)) = (lineage.get(1), lineage.last()) {
+            self.crashes.ends.insert((*root, kind), (self.now, *pid, crash));
+        }
     }
 }
 

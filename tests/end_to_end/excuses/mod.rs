@@ -76,19 +76,53 @@ fn no_handler_and_no_script_hides_a_bad_access_after_a_disk_error() {
 
 #[test]
 #[ignore = "needs a sandbox"]
-fn a_crash_that_a_script_ignores_without_a_disk_error_gets_a_remark() {
-    for script in ["sh -c 'kill -SEGV $$' | sleep 0.3", "sh -c 'kill -ABRT $$' | sleep 0.3"] {
-        let system = machine("", &[("serial_driver_crash", script), CHECK]).faults(&[KILL]);
-        assert_ends(&system, 0, "the rule `child-crash` excused a command");
-    }
+fn a_script_may_ignore_an_abort_but_no_bad_access() {
+    let ignoring = |signal: &str| {
+        let script = format!("sh -c 'kill -{signal} $$' | sleep 0.3");
+        machine("", &[("serial_driver_crash", &script), CHECK]).faults(&[KILL])
+    };
+    assert_ends(&ignoring("SEGV"), 1, "died of SIGSEGV");
+    assert_ends(&ignoring("ABRT"), 0, "the rule `child-crash` excused a command");
     let killed =
         [("parallel_driver_crash", "sh -c 'kill -ABRT $$'; sleep 999"), ("parallel_driver_idle", "true"), CHECK];
     assert_ends(&machine("", &killed).faults(&[KILL]), 0, "the rule `child-crash` excused a command");
     assert_ends(&driver("abort || true"), 0, "the rule `disk-error` excused 1");
-    for reaction in ["exit; true", "exit"] {
-        let before_error =
-            driver(reaction).replace("c/serial_driver_add", "$WHITEWATER", "sh -c 'kill -SEGV $$'; $WHITEWATER");
-        assert_ends(&before_error, 0, "the rule `child-crash` excused a command");
+}
+
+fn parent(script: &str, driver: &str) -> SmallSystem {
+    let node = "node.command = ['sh', 'node.sh', '{data}']\nnode.ready = 'log:ready'";
+    machine(node, &[("serial_driver_idle", driver)]).file("node.sh", &format!("echo ready\n{script}"))
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_bad_access_counts_although_a_parent_restarts_its_child() {
+    let panic = |message: &str| format!("sh -c 'echo panic: {message}; exit 2'");
+    for (child, code) in [
+        ("./store $1 9999 null", 1),
+        ("./store $1 9999 null-with-handler", 1),
+        (&panic("runtime error: index out of range"), 1),
+        ("./store $1 9999 probe", 0),
+        ("./store $1 9999 abort", 0),
+        (&panic("no disk"), 0),
+    ] {
+        let system = parent(&format!("while :; do {child}; sleep 0.2; done 2>/dev/null"), "sleep 0.2");
+        let faults: &[&str] = if child.starts_with("./store") { &[FAILED_WRITE, KILL] } else { &[KILL] };
+        let said = with_store(system).faults(faults).test(OPTIONS, code);
+        assert_eq!(said.contains("a process of node n1 crashed"), code == 1, "{said}");
+    }
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_real_run_sees_a_bad_access_that_no_output_reports() {
+    // The parent never reaps its child, so that every version of Linux keeps the status.
+    let wait = "until grep -qs '(sh) Z' /proc/$(cat $WHITEWATER_SYSTEM/child)/stat; do sleep 0.1; done";
+    for (signal, code) in [("SEGV", 1), ("TERM", 0)] {
+        let child = format!("until grep -q sleep /proc/$PPID/comm; do sleep 0.1; done; kill -{signal} $$");
+        let system = parent(&format!("sh -c '{child}' & echo $! >child; exec sleep 999"), wait);
+        let said = system.test("--nemesis none --time-limit 1s --rate 10", code);
+        assert_eq!(said.contains("a process of node n1 crashed: sh"), code == 1, "{said}");
     }
 }
 

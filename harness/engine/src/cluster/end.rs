@@ -3,8 +3,8 @@
 use super::Cluster;
 use crate::{
     system::LogRules,
-    verdict::{EndFacts, Manner, Rule},
-    world::{Ended, ProcessEnd, UnexpectedExit},
+    verdict::{EndFacts, Manner, Rule, Stall},
+    world::{ChildEnd, Ended, ProcessEnd, UnexpectedExit},
 };
 use simulator::guest::{self, CrashKind, Deadlock};
 use std::{os::unix::process::ExitStatusExt, process::ExitStatus, time::Instant};
@@ -13,6 +13,8 @@ use std::{os::unix::process::ExitStatusExt, process::ExitStatus, time::Instant};
 pub(crate) struct NodeEnd {
     pub node: String,
     pub pid: u32,
+    /// The program of a descendant of that process, if only the descendant has ended.
+    pub child: Option<String>,
     pub noticed: Instant,
     /// `None` for a process in a deadlock, which still exists.
     pub status: Option<ExitStatus>,
@@ -21,9 +23,18 @@ pub(crate) struct NodeEnd {
 }
 
 impl NodeEnd {
-    /// Returns the exit, unless a rule excuses it.
+    pub fn summary(&self) -> String {
+        let node = &self.node;
+        match (&self.child, self.status) {
+            (_, None) => format!("node {node} cannot go on: {}", Stall::Deadlock),
+            (Some(program), Some(status)) => format!("a process of node {node} crashed: {program}, {status}"),
+            (None, Some(status)) => format!("node {node} ended by itself: {status}"),
+        }
+    }
+
+    /// Returns the exit of the node itself, unless a rule excuses it.
     pub fn crash(&self) -> Option<UnexpectedExit> {
-        if self.facts.excuse().is_some() {
+        if self.facts.excuse().is_some() || self.child.is_some() {
             return None;
         }
         let NodeEnd { node, noticed, status, last_output, .. } = self.clone();
@@ -49,7 +60,18 @@ impl Cluster {
             (Rule::DiskError, self.has_disk_error(&node)),
         ];
         let facts = EndFacts::new(Manner::of(status, guest::has_bad_access(pid), &last_output, rules), conditions);
-        NodeEnd { node, pid, noticed, status: Some(status), last_output, facts }
+        NodeEnd { node, pid, child: None, noticed, status: Some(status), last_output, facts }
+    }
+
+    /// Returns the end if it is a bad access. A parent may handle each other failure of its child.
+    pub(super) fn examine_child_end(&self, ChildEnd { root, program, exit }: ChildEnd) -> Option<NodeEnd> {
+        let UnexpectedExit { node, status, last_output, noticed } = exit;
+        let manner = Manner::of(status, false, &last_output, &self.system.spec().log_rules);
+        if manner != Manner::BadAccess {
+            return None;
+        }
+        let facts = EndFacts::new(manner, []);
+        Some(NodeEnd { node, pid: root, child: Some(program), noticed, status: Some(status), last_output, facts })
     }
 
     /// A shell that has started the server dies of the stop signal first, so its wait status hides a later crash of the server.
@@ -58,7 +80,7 @@ impl Cluster {
         let noticed = self.now();
         let crashes = [CrashKind::BadAccess, CrashKind::Abort].map(|kind| guest::last_crash(ended.pid, kind));
         let crash = crashes.into_iter().flatten().find(|crash| crash.age <= noticed - since)?;
-        let status = ExitStatus::from_raw(crash.signal);
+        let status = ExitStatus::from_raw(crash.wait_status);
         let exit =
             UnexpectedExit { node: ended.node.clone(), status, last_output: self.last_output(&ended.node), noticed };
         Some(ProcessEnd { pid: ended.pid, exit, was_asked_to_end: true, was_failure_expected: false })
@@ -70,6 +92,7 @@ impl Cluster {
         Some(NodeEnd {
             node: node.to_owned(),
             pid,
+            child: None,
             noticed: self.now(),
             status: None,
             last_output: self.last_output(node),

@@ -6,7 +6,7 @@ use crate::{
     disk::{DiskError, Wound},
     future::join_all,
     lock,
-    verdict::Rule,
+    verdict::{Manner, Rule},
     world::{Ended, ProcessState, UnexpectedExit},
 };
 use std::{
@@ -72,6 +72,16 @@ impl Cluster {
         self.ends().all.clone()
     }
 
+    /// Notes the first bad access among the descendants of each process, unless that process has ended because of one.
+    pub(crate) fn note_child_crashes(&self) {
+        for end in self.world.take_child_ends().into_iter().filter_map(|end| self.examine_child_end(end)) {
+            let all = &mut self.ends().all;
+            if !all.iter().any(|known| known.pid == end.pid && known.facts.manner == Manner::BadAccess) {
+                all.push(end);
+            }
+        }
+    }
+
     pub(crate) fn note_deadlocks(&self) {
         if !self.test.deterministic {
             return;
@@ -90,7 +100,7 @@ impl Cluster {
         let mut ends = self.ends();
         let mut end = self.examine_end(crash, ends.changing.contains(&ended.node), ends.is_damaged(&ended.node));
         // A parent that outlives the signal may abort its children on purpose.
-        if ended.is_killed || ended.status.code().is_some() {
+        if end.facts.manner == Manner::Abort && (ended.is_killed || ended.status.code().is_some()) {
             end.facts.conditions.insert(Rule::ChildCrash);
         }
         let is_shown = |known: &NodeEnd| known.facts.manner == end.facts.manner || known.facts.excuse().is_none();
@@ -167,6 +177,7 @@ impl Cluster {
                 if self.now() - searched >= SIMULATED_POLL {
                     searched = self.now();
                     self.note_deadlocks();
+                    self.note_child_crashes();
                 }
                 let has_stop = self.ends().stops.iter().any(|stop| stop.back.is_none());
                 has_looked.notify_waiters();
@@ -264,7 +275,12 @@ impl Cluster {
                 }
                 _ => {}
             }
-            ends.all.push(end);
+            // A script passes the crash of its child on, and both are one failure.
+            let is_cause = |known: &&mut NodeEnd| known.child.is_some() && known.pid == end.pid;
+            match ends.all.iter_mut().find(is_cause) {
+                Some(cause) if end.facts.manner == Manner::BadAccess => *cause = end,
+                _ => ends.all.push(end),
+            }
         }
         ends
     }

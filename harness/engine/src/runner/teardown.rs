@@ -17,6 +17,7 @@ use std::io;
 pub(super) async fn stop(cluster: &Cluster, run: &RunDir, results: &mut Results, evidence: &mut Evidence) -> bool {
     let before = (evidence.accusations.len(), evidence.gaps.len(), evidence.ends.len());
     cluster.stop().await;
+    cluster.note_child_crashes();
     let judged_ends = evidence.ends.iter().filter(|end| end.command.is_none()).count();
     let now = monotonic_ns().saturating_sub(results.epoch);
     let mut ends = Vec::from_iter(cluster.node_ends()[judged_ends..].iter().map(|end| crashes::recorded(end, now)));

@@ -277,8 +277,9 @@ async fn ask(
         for exit in &exits {
             watchers.warn(format!("node {} ended unexpectedly: {}", exit.node, exit.status));
         }
-        if exits.len() > saved_exits && super::check::salvage::note_crashes(cluster, clock, log.run).is_ok() {
-            saved_exits = exits.len();
+        let crashes = cluster.node_ends().iter().filter(|end| end.facts.excuse().is_none()).count();
+        if crashes > saved_exits && super::check::salvage::note_crashes(cluster, clock, log.run).is_ok() {
+            saved_exits = crashes;
         }
         let begin = Instant::now();
         if begin >= next_scan {

@@ -74,9 +74,9 @@ const UNDEFINED: &[&str] = &[
 const GO_DEADLOCK: &str = "fatal error: all goroutines are asleep*";
 /// The JVM names the signal in a line of its own, and then aborts.
 const JVM_SIGNAL: &str = "#  SIG* at pc=*";
-/// The lines of dash, bash and Python about a child process.
-const OF_PARENTS: [&str; 3] =
-    ["Segmentation fault*", "*: line *: * Segmentation fault *", "*CalledProcessError: * died with <Signals.SIGSEGV*"];
+/// The words of shells for the signals of a bad access.
+const SIGNALS: [&str; 4] = ["Segmentation fault", "Bus error", "Illegal instruction", "Floating point exception"];
+const OF_PYTHON: &str = "*CalledProcessError: * died with <Signals.SIGSEGV*";
 
 impl Report {
     /// `lines` are those from which the report was read. A program that has caught an exception may still end on purpose.
@@ -91,12 +91,27 @@ impl Report {
     }
 }
 
-/// Returns whether the last output of a script says that its child has died of SIGSEGV.
+/// Returns whether the last output of a script says that its child has died of a bad access.
 pub fn has_child_with_bad_access(lines: &[String]) -> bool {
-    spoken(lines).rev().take(CAUSE_LINES).any(|line| OF_PARENTS.iter().any(|pattern| matches(pattern, line)))
+    spoken(lines)
+        .rev()
+        .take(CAUSE_LINES)
+        .any(|line| line.starts_with(SIGNALS[0]) || reports_child_with_bad_access(line))
+}
+
+/// Returns whether a shell or Python says in this line that its child has died of a bad access.
+pub fn reports_child_with_bad_access(line: &str) -> bool {
+    SIGNALS.iter().any(|signal| is_line_of_shell(line, signal)) || matches(OF_PYTHON, line)
 }
 
 /// Returns whether a shell says in this line that its child has died of SIGABRT.
 pub fn reports_aborted_child(line: &str) -> bool {
-    ["Aborted", "Aborted (core dumped)", "*: line *: * Aborted  *"].iter().any(|pattern| matches(pattern, line))
+    is_line_of_shell(line, "Aborted")
+}
+
+/// dash prints only the words for the signal, and bash puts its place and the ID of the child before them.
+fn is_line_of_shell(line: &str, signal: &str) -> bool {
+    let Some((before, after)) = line.split_once(signal) else { return false };
+    let has_pid = before.split_whitespace().last().is_some_and(|word| word.parse::<u32>().is_ok());
+    before.is_empty() && ["", " (core dumped)"].contains(&after) || has_pid && matches("*: line *: * ", before)
 }

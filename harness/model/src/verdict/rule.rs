@@ -30,7 +30,7 @@ pub enum Rule {
     Expected,
     /// Nothing shows that a command is meant to end.
     Endless,
-    /// A script has gone on after the crash of its child, and there was no disk error. It may have caused that on purpose.
+    /// A program has gone on after the abort of its child. It may have caused that on purpose.
     ChildCrash,
     /// All nodes were stopped at once after the test, which many systems call an error.
     FinalStop,
@@ -64,13 +64,13 @@ impl Rule {
     };
 
     pub(super) fn allows(self, manner: Manner) -> bool {
-        use Manner::{Abort, BadAccess, Deadlock, Exit, Hang, Panic};
+        use Manner::{Abort, Deadlock, Exit, Hang, Panic};
         match self {
             Rule::Killed | Rule::AskedToStop | Rule::Membership => manner == Exit,
             Rule::OwnDisk | Rule::Announced | Rule::Supervised | Rule::Expected => matches!(manner, Exit | Panic),
             Rule::NodeStopped | Rule::DamagedFile | Rule::DiskError => matches!(manner, Exit | Panic | Abort),
             Rule::Endless => matches!(manner, Hang | Deadlock),
-            Rule::ChildCrash => matches!(manner, Abort | BadAccess),
+            Rule::ChildCrash => manner == Abort,
             Rule::FinalStop | Rule::SetUp | Rule::Whitewater => true,
         }
     }

@@ -19,12 +19,13 @@ use crate::{
     },
     future::within,
     system::{
-        Action, ActionTarget, BoxFuture, Capabilities, Inspector, NodeSpec, NodeStatus, Operator, Profile, Program,
-        RoleSpec, Startup, System, SystemSpec,
+        Action, ActionTarget, BoxFuture, Capabilities, Inspector, LogRules, NodeSpec, NodeStatus, Operator, Profile,
+        Program, RoleSpec, Startup, System, SystemSpec,
     },
     test::{RunSpec, VALUE_BYTES},
 };
 use client::RedisClient;
+use nix::libc::{SIGBUS, SIGFPE, SIGILL, SIGSEGV};
 use std::{
     io,
     net::SocketAddr,
@@ -48,6 +49,12 @@ const FAIL_OVER: Duration = Duration::from_secs(10);
 #[derive(Clone, Copy, Debug, Default)]
 pub struct RedisSentinelSystem;
 
+/// A real run can miss the crash of a child that saves the data, but that child logs it.
+fn log_rules() -> LogRules {
+    let pattern = |signal| format!(" crashed by signal: {signal},").try_into().expect("a pattern of one line");
+    LogRules { violations: [SIGSEGV, SIGBUS, SIGILL, SIGFPE].map(pattern).into(), ..LogRules::default() }
+}
+
 impl System for RedisSentinelSystem {
     fn spec(&self) -> &SystemSpec {
         static SPEC: LazyLock<SystemSpec> = LazyLock::new(|| SystemSpec {
@@ -56,6 +63,7 @@ impl System for RedisSentinelSystem {
                 .map(|name| Action { name: name.to_owned(), target: ActionTarget::One, role: None })
                 .into(),
             takes_long_numbers: true,
+            log_rules: log_rules(),
             ..SystemSpec::new("redis-sentinel", "Redis with Sentinel, from Debian's package redis-server", &[SERVER])
         });
         &SPEC

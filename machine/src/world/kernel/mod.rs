@@ -1,5 +1,6 @@
 //! The parts of a world that differ between the real kernel and a simulation. A process chooses them once.
 
+pub(super) mod descendants;
 mod real;
 mod simulated;
 
@@ -14,6 +15,7 @@ use crate::{
     output::Output,
     own_failure::FirstError,
 };
+use descendants::Descendants;
 use std::{
     fs::File,
     io,
@@ -33,6 +35,9 @@ pub(super) trait Kernel: Sync {
 
     /// See [`keep_as_log`].
     fn keep_as_log(&self, file: &File) -> io::Result<()>;
+
+    /// Watches the descendants of a new child of this process, until the result is dropped.
+    fn watch_descendants(&self, root: u32) -> io::Result<Descendants>;
 
     /// Looks up the connections that exist at this moment.
     fn peers(&self) -> io::Result<Peers>;

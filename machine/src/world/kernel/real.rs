@@ -1,6 +1,6 @@
 //! The parts of a world on the real kernel: TUN devices, virtual cables, FUSE, a tracer for the clocks, and pipes.
 
-use super::{ChecksumErrors, Kernel, Peers};
+use super::{ChecksumErrors, Descendants, Kernel, Peers};
 use crate::{
     clock::NodeClock,
     disk::{FileSystem, NodeDisk},
@@ -40,6 +40,10 @@ impl Kernel for Real {
 
     fn keep_as_log(&self, _: &File) -> io::Result<()> {
         Ok(())
+    }
+
+    fn watch_descendants(&self, root: u32) -> io::Result<Descendants> {
+        Descendants::real(root)
     }
 
     fn peers(&self) -> io::Result<Peers> {

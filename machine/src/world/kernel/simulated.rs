@@ -1,6 +1,6 @@
 //! The parts of a world in a simulation, which the simulator provides.
 
-use super::{ChecksumErrors, Kernel, Peers};
+use super::{ChecksumErrors, Descendants, Kernel, Peers};
 use crate::{
     clock::NodeClock,
     disk::{FileSystem, NodeDisk},
@@ -24,6 +24,10 @@ impl Kernel for Simulated {
 
     fn keep_as_log(&self, file: &File) -> io::Result<()> {
         guest::keep_as_log(file)
+    }
+
+    fn watch_descendants(&self, root: u32) -> io::Result<Descendants> {
+        Ok(Descendants::simulated(root))
     }
 
     fn peers(&self) -> io::Result<Peers> {

@@ -9,7 +9,9 @@ mod launcher;
 mod member;
 mod node_process;
 
-use super::{Ended, NodeCommands, NodeSpec, OwnEnd, PeerSpec, ProcessEnd, ProcessState, Site, World, WorldError};
+use super::{
+    ChildEnd, Ended, NodeCommands, NodeSpec, OwnEnd, PeerSpec, ProcessEnd, ProcessState, Site, World, WorldError,
+};
 use crate::{
     clock::NodeClock,
     disk::{NodeDisk, refusal},
@@ -415,6 +417,10 @@ impl World for ProcessWorld {
 
     fn process_ends(&self) -> Vec<ProcessEnd> {
         self.members.iter().flat_map(Member::ends).collect()
+    }
+
+    fn take_child_ends(&self) -> Vec<ChildEnd> {
+        self.members.iter().flat_map(Member::processes).flat_map(|process| process.take_child_ends()).collect()
     }
 
     fn ended(&self, node: &str) -> WorldError {

@@ -10,8 +10,13 @@ use crate::{
     threads::is_stopped,
     view::Viewer,
     world::{
-        Ended, LastWords, NodeSpec, OutputStart, OwnEnd, ProcessEnd, ProcessState, StateChange, UnexpectedExit,
-        WorldError, open_output,
+        ChildEnd, Ended, LastWords, NodeSpec, OutputStart, OwnEnd, ProcessEnd, ProcessState, StateChange,
+        UnexpectedExit, WorldError,
+        kernel::{
+            descendants::{Crash, Descendants},
+            kernel,
+        },
+        open_output,
     },
 };
 use nix::{
@@ -67,6 +72,9 @@ struct Process {
     stdout_from: u64,
     stderr_from: u64,
     own_ends: Vec<ProcessEnd>,
+    /// Those of the last start. They may outlive the process.
+    descendants: Option<Descendants>,
+    child_ends: Vec<ChildEnd>,
 }
 
 impl Process {
@@ -158,6 +166,7 @@ impl NodeProcess {
             drop(process);
             return Err(self.wrong_state("start"));
         }
+        self.note_child_ends(&mut process);
         process.outputs.clear();
         let (stdout, stderr);
         (stdout, process.stdout_from) = self.append(&self.stdout, &mut process.outputs)?;
@@ -173,7 +182,7 @@ impl NodeProcess {
             self.record(ProcessState::Dead);
             self.failed_starts.note_error(&launch, &source);
             let node = self.node.clone();
-            WorldError::Spawn { node, program, source }
+            WorldError::Spawn { node, program: program.clone(), source }
         })?;
         let pid = child.id();
         if let Some((connect, pipes)) = self.pipes.as_ref().zip(child.stdin.take().zip(child.stdout.take())) {
@@ -182,6 +191,8 @@ impl NodeProcess {
         process.child = Some(child);
         process.launch = Some(launch);
         process.asked = Asked::by_itself(end);
+        let unwatched = |source| WorldError::Spawn { node: self.node.clone(), program, source };
+        process.descendants = Some(kernel().watch_descendants(pid).map_err(unwatched)?);
         Ok(pid)
     }
 
@@ -201,6 +212,22 @@ impl NodeProcess {
 
     pub fn ends(&self) -> Vec<ProcessEnd> {
         self.look().own_ends.clone()
+    }
+
+    pub fn take_child_ends(&self) -> Vec<ChildEnd> {
+        let mut process = self.lock();
+        self.note_child_ends(&mut process);
+        std::mem::take(&mut process.child_ends)
+    }
+
+    fn note_child_ends(&self, process: &mut Process) {
+        let Some(descendants) = &mut process.descendants else { return };
+        let root = descendants.root;
+        for Crash { program, status, time } in descendants.take_crashes() {
+            let last_output = self.last_output_of(process);
+            let exit = UnexpectedExit { node: self.node.clone(), status, last_output, noticed: time };
+            process.child_ends.push(ChildEnd { root, program, exit });
+        }
     }
 
     /// Declares that the harness is about to kill the process, if it is alive.

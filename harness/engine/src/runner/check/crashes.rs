@@ -39,6 +39,9 @@ fn violation(end: &NodeEnd, clock: Clock) -> Violation {
     let node = &end.node;
     let mut explanation = vec![match (end.status, end.facts.objection()) {
         (None, _) => format!("a thread of {node} waits for a lock, and no other one can ever run again"),
+        _ if end.child.is_some() => {
+            "a bad access counts in every process of a node, also if the node goes on".to_owned()
+        }
         (Some(status), Some(objection)) => format!("{node} ended {objection}: {status}"),
         (Some(status), None) => format!("{node} ended, and no fault or request to stop explains how: {status}"),
     }];
@@ -53,9 +56,7 @@ fn violation(end: &NodeEnd, clock: Clock) -> Violation {
     }
     Violation {
         property: PROCESS_LIVENESS.to_string(),
-        summary: end
-            .crash()
-            .map_or_else(|| format!("node {node} cannot go on: {}", Stall::Deadlock), |exit| exit.summary()),
+        summary: end.summary(),
         explanation,
         time: Some(clock.time(end.noticed)),
         witness: Witness::None,
@@ -76,6 +77,7 @@ mod tests {
         let clock = Clock::start().expect("a clock");
         let end = NodeEnd {
             pid: 42,
+            child: None,
             facts: EndFacts::new(Manner::Abort, []),
             node: "n2".to_owned(),
             status: Some(ExitStatus::from_raw(6)),

@@ -74,6 +74,7 @@ impl TestRun<'_> {
         let clock = clients.clock;
         let profile = self.cluster.profile();
         self.cluster.note_deadlocks();
+        self.cluster.note_child_crashes();
         let node_ends = self.cluster.node_ends();
         let exits = Vec::from_iter(node_ends.iter().filter_map(NodeEnd::crash));
         let traffic = self.traffic(&clients.counts).await;

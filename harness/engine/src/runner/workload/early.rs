@@ -115,6 +115,9 @@ impl TestRun<'_> {
             if let Some(exit) = self.cluster.unexpected_exits().iter().find(|exit| !exit.is_from_outside()) {
                 return Found { checker: PROCESSES, summary: exit.summary() };
             }
+            if let Some(end) = self.cluster.node_ends().iter().find(|end| end.child.is_some()) {
+                return Found { checker: PROCESSES, summary: end.summary() };
+            }
         }
     }
 

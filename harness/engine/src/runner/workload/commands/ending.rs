@@ -17,13 +17,11 @@ use crate::{
     verdict::{EndFacts, Manner, Rule, Stall, Topic, line_of_crashed_child},
 };
 use simulator::guest::{self, CrashKind, Deadlock};
-use std::{future::pending, process::ExitStatus, slice, time::Duration};
+use std::{future::pending, process::ExitStatus, time::Duration};
 use tokio::time::sleep;
 
 /// How often to look for a deadlock. At the end of the run, a fault may have killed the command.
 const DEADLOCK_POLL: Duration = Duration::from_millis(200);
-/// The clock of this process may be this far ahead of that of the simulator.
-const SAME_MOMENT: Duration = Duration::from_micros(10);
 const CRASHED_CHILD: &str = "one of its processes crashed";
 
 /// The reason why the runner kills a command.
@@ -60,8 +58,6 @@ pub(super) struct Finished {
 struct CrashedChild {
     manner: Manner,
     words: String,
-    /// Whether it came before the first disk error during its command.
-    is_before_error: bool,
 }
 
 /// The facts about a node that change when a fault hits its programs.
@@ -154,20 +150,18 @@ impl<'a> Started<'a> {
         if status.success() && child.is_none() {
             return Finished { pid, completion, failure: None, is_unfinished: false };
         }
-        // A command that has gone on after a crash, and has then met a disk error, has not ended because of the crash.
-        let has_gone_on = child.as_ref().is_some_and(|child| child.is_before_error);
-        let mut facts = self.facts(status, cut, &lines, has_gone_on);
-        let hidden = child.filter(|_| status.success() || facts.excuse().is_some());
+        let mut facts = self.facts(status, cut, &lines);
+        // An expected error might still excuse the end of the command itself.
+        let is_worse = |child: &CrashedChild| child.manner == Manner::BadAccess && facts.manner != Manner::BadAccess;
+        let hidden = child.filter(|child| status.success() || facts.excuse().is_some() || is_worse(child));
         let hidden_words = hidden.as_ref().map(|child| format!("{CRASHED_CHILD}: {}", child.words));
         if let Some(child) = hidden {
             facts.manner = child.manner;
             facts.exit = None;
             // The later output of the script does not tell one crash from another.
             lines = vec![child.words];
-            if child.is_before_error || !facts.conditions.contains(&Rule::DiskError) {
+            if child.manner == Manner::Abort {
                 facts.conditions.insert(Rule::ChildCrash);
-                let name = (child.manner == Manner::BadAccess).then(|| self.name.clone());
-                lock(&self.runner.state).crashed_without_error.extend(name);
             }
         }
         if status.success() && facts.excuse().is_some() {
@@ -205,29 +199,21 @@ impl<'a> Started<'a> {
 
     /// Outside of a simulation, only the line of a shell shows such a crash.
     fn crashed_child(&self, kind: CrashKind, output: &str) -> Option<CrashedChild> {
-        let (manner, is_report): (_, fn(&String) -> bool) = match kind {
-            CrashKind::BadAccess => (Manner::BadAccess, |line| crash::has_child_with_bad_access(slice::from_ref(line))),
-            CrashKind::Abort => (Manner::Abort, |line| crash::reports_aborted_child(line)),
+        let (manner, is_report): (_, fn(&str) -> bool) = if kind == CrashKind::BadAccess {
+            (Manner::BadAccess, crash::reports_child_with_bad_access)
+        } else {
+            (Manner::Abort, crash::reports_aborted_child)
         };
-        let Some(guest::PastCrash { program, signal, age }) = guest::last_crash(self.pid(), kind) else {
-            let words = output.lines().map(plain).find(is_report)?;
-            // The line has no time. But a command that has had the crash without a disk error does not need one for it.
-            let is_before_error = lock(&self.runner.state).crashed_without_error.contains(&self.name);
-            return (!self.runner.cluster.test().deterministic).then_some(CrashedChild {
-                manner,
-                words,
-                is_before_error,
-            });
+        let words = if self.runner.cluster.test().deterministic {
+            let crash = guest::last_crash(self.pid(), kind)?;
+            line_of_crashed_child(&crash.program, crash.wait_status.try_into().ok()?)
+        } else {
+            output.lines().map(plain).find(|line| is_report(line))?
         };
-        let error = self.runner.cluster.disk(self.node).and_then(|disk| disk.first_error_since(self.begun));
-        Some(CrashedChild {
-            manner,
-            words: line_of_crashed_child(&program, signal.try_into().ok()?),
-            is_before_error: error.is_some_and(|time| time.elapsed() + SAME_MOMENT < age),
-        })
+        Some(CrashedChild { manner, words })
     }
 
-    fn facts(&self, status: ExitStatus, cut: Option<Cut>, lines: &[String], has_gone_on: bool) -> EndFacts {
+    fn facts(&self, status: ExitStatus, cut: Option<Cut>, lines: &[String]) -> EndFacts {
         let Started { runner, name, before, .. } = self;
         let (manner, may_be_endless) = match cut {
             Some(Cut::Stopped(_)) => (Manner::Exit, false),
@@ -236,10 +222,7 @@ impl<'a> Started<'a> {
             Some(Cut::Timeout(_)) => (Manner::Hang, !has_timeout(name) && !self.has_to_end()()),
             None => {
                 let rules = &runner.cluster.system().spec().log_rules;
-                let mut lines = lines.to_vec();
-                lines.retain(|line| !has_gone_on || !crash::has_child_with_bad_access(slice::from_ref(line)));
-                let has_bad_access = !has_gone_on && guest::has_bad_access(self.pid());
-                (Manner::of(status, has_bad_access, &lines.join("\n"), rules), false)
+                (Manner::of(status, guest::has_bad_access(self.pid()), &lines.join("\n"), rules), false)
             }
         };
         let now = runner.node_state(self.place, self.node);

@@ -90,8 +90,6 @@ struct State {
     /// Those that have done so while no fault was in force. An endless driver may end only because of an error.
     succeeded_calmly: BTreeSet<String>,
     suites: suite::Suites,
-    /// The commands that have ignored a bad access which no disk error came before.
-    crashed_without_error: BTreeSet<String>,
     has_driven: bool,
     /// Whether a disk has a crash state of a walk.
     is_walking: bool,
