@@ -9,8 +9,6 @@ use std::time::Duration;
 const COPIES_MAX: usize = 3;
 /// A round has at least so many requests for a queue that may have items. Some queues answer from only a few of their servers.
 const REQUESTS_MIN: usize = 4;
-/// Deliveries this close to the last request show how fast the queue delivers, in ns.
-const RECENT_NS: u64 = 2_000_000_000;
 
 /// All times are in ns.
 #[derive(Default)]
@@ -19,6 +17,7 @@ pub(super) struct Drain {
     pub progress: u64,
     pub last_progress: Option<u64>,
     last_delivery: u64,
+    /// Their starts.
     final_deliveries: Vec<u64>,
     /// How long a hidden item may take to come again; `None` if no item has come twice.
     redelivery: Option<u64>,
@@ -40,7 +39,7 @@ impl Drain {
             }
             drain.last_delivery = deliveries.iter().map(|it| it.last_time()).fold(drain.last_delivery, u64::max);
             for (copy, delivery) in deliveries.iter().filter(|it| ending.is_final(it)).enumerate() {
-                drain.final_deliveries.push(delivery.last_time());
+                drain.final_deliveries.push(delivery.call_time);
                 if copy < COPIES_MAX {
                     drain.progress += 1;
                     drain.last_progress = drain.last_progress.max(Some(delivery.last_time()));
@@ -64,9 +63,10 @@ impl Drain {
         Duration::from_nanos(empty.call_time.saturating_sub(self.last_delivery)) >= needed
     }
 
-    /// Returns the number of requests for the next round. It grows as long as they get items.
-    pub fn requests(&self, now: u64) -> usize {
-        let recent = self.final_deliveries.iter().filter(|time| now.saturating_sub(**time) < RECENT_NS).count();
+    /// Returns the number of requests for the next round. It doubles as long as each gets an item.
+    pub fn requests(&self, last_empty: Option<&Operation>) -> usize {
+        let since = last_empty.map_or(0, |empty| empty.call_time);
+        let recent = self.final_deliveries.iter().filter(|time| **time > since).count();
         REQUESTS_MIN + recent.min(self.progress as usize)
     }
 

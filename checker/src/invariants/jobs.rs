@@ -213,7 +213,7 @@ impl Checker for Jobs {
             }
             // Jobs whose `submit` or `ack` had an unknown outcome may come first.
             let inside = queue.jobs.iter().filter(|job| job.ack.is_none_or(|ack| ack.outcome != Outcome::Ok)).count();
-            let least = queue.drain(ending).requests(queue.operations.last().map_or(0, |last| last.call_time));
+            let least = queue.drain(ending).requests(queue.operations.iter().copied().rfind(|it| is_empty(it)));
             let count = if queue.found_empty().is_some() { least } else { least.max(inside + 1) };
             let take = Invocation::new("take", json!([queue.operations[0].input[0], null]));
             takes.extend(std::iter::repeat_n(take, count));

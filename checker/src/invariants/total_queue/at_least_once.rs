@@ -172,9 +172,7 @@ impl Checker for AtLeastOnce {
             if !queue.is_open(ending, progress) {
                 continue;
             }
-            let taken = queue.elements.iter().flat_map(|element| &element.taken).copied();
-            let last = taken.chain(queue.emptied).map(|dequeue| dequeue.call_time).max().unwrap_or_default();
-            let least = queue.drain(ending).requests(last);
+            let least = queue.drain(ending).requests(queue.emptied);
             let is_seen_empty = queue.emptied.is_some_and(|empty| ending.is_final(empty));
             let count = if is_seen_empty { least } else { least + queue.missing().len() };
             dequeues.extend(std::iter::repeat_n(Invocation::new("dequeue", json!([key, null])), count));
