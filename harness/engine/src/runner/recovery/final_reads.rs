@@ -1,5 +1,5 @@
 //! The final reads: after the faults, each node that answers reads is asked for all keys. A read that fails is repeated as a
-//! new operation, so that no key is left out in silence. After a timeout, it gets more time, up to that for recovery.
+//! new operation, so that no key is left out in silence. After a timeout, it gets more time, within that for recovery.
 
 use crate::{
     checker::ChangeStream,
@@ -21,6 +21,8 @@ use tokio::{sync::watch, time::sleep};
 
 /// The number of failures in a row after which a node may be given up.
 const FAILURES_MIN: u32 = 3;
+/// The factor by which a timeout grows when it has expired.
+const TIMEOUT_GROWTH: u32 = 4;
 /// The pause after a failure grows by this much with each one in a row, up to [`PAUSE_MAX`].
 const PAUSE_STEP: Duration = Duration::from_millis(20);
 const PAUSE_MAX: Duration = Duration::from_millis(300);
@@ -217,8 +219,12 @@ impl<'a> FinalReads<'a> {
     }
 
     fn timeout(&self, reader: &Reader, asking: &Asking) -> Duration {
-        let needed = 2 * asking.expired.max(asking.session.slowest);
-        needed.min(self.patience_with(reader)).max(self.shortest_timeout())
+        let patience = self.patience_with(reader);
+        let left = patience.saturating_sub(asking.last_success.elapsed());
+        // A request may get lost while the node recovers, so some time has to remain for another one.
+        let grown = (TIMEOUT_GROWTH * asking.expired).min(left * 3 / 4);
+        let observed = (2 * asking.session.slowest).min(patience);
+        grown.max(observed).max(self.shortest_timeout())
     }
 
     fn patience_with(&self, reader: &Reader) -> Duration {
