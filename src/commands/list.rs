@@ -65,11 +65,8 @@ fn faults(nemesis: &str, width: usize) -> String {
         line(&format!("hits {}", aims(kind).1));
         for parameter in kind.parameters {
             let (name, summary) = (parameter.name, parameter.summary);
-            let (allowed, drawn) = (parameter.allowed.to_string(), parameter.drawn.to_string());
-            // `drawn` is a text such as `a time from 1ms to 1s`. Only the range is shown, because `allowed` already
-            // names the unit.
-            let drawn = drawn.split_once(" from ").map_or(drawn.as_str(), |(_, range)| range);
-            let drawn = if allowed.ends_with(drawn) { String::new() } else { format!(" (random faults: {drawn})") };
+            let (allowed, drawn) = (&parameter.allowed, parameter.drawn.values());
+            let drawn = if allowed.values() == drawn { String::new() } else { format!(" (random faults: {drawn})") };
             line(&format!("{name}: {summary}; {allowed}{drawn}"));
         }
     }

@@ -203,25 +203,37 @@ impl Domain {
 }
 
 /// Formats the domain as `a time from 1ms to 10s`, `a number from 0 to 1` or `one of uniform, pareto`.
-impl fmt::Display for Domain {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+impl Domain {
+    /// Returns the values without their unit, such as `1ms to 1s`.
+    #[doc(hidden)]
+    pub fn values(&self) -> String {
         match self {
             // A range for drawing goes from mild to severe, so its first end may be the larger one.
-            Domain::Time(one, other) => {
-                write!(f, "a time from {} to {}", Span(*one.min(other)), Span(*one.max(other)))
-            }
-            Domain::Number(one, other) => write!(f, "a number from {} to {}", one.min(*other), one.max(*other)),
-            Domain::Count(one, other) => write!(f, "a whole number from {} to {}", one.min(other), one.max(other)),
+            Domain::Time(one, other) => format!("{} to {}", Span(*one.min(other)), Span(*one.max(other))),
+            Domain::Number(one, other) => format!("{} to {}", one.min(*other), one.max(*other)),
+            Domain::Count(one, other) => format!("{} to {}", one.min(other), one.max(other)),
             Domain::Words(words) => {
                 // A word that is to be drawn more often occurs several times.
                 let mut names = words.to_vec();
                 names.sort_by_key(|name| words.iter().position(|word| word == name));
                 names.dedup();
-                write!(f, "one of {}", names.join(", "))
+                format!("one of {}", names.join(", "))
             }
-            Domain::Files => f.write_str("names such as `*.wal`"),
-            Domain::Name => f.write_str("a name"),
+            Domain::Files => "names such as `*.wal`".to_owned(),
+            Domain::Name => "a name".to_owned(),
         }
+    }
+}
+
+impl fmt::Display for Domain {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let unit = match self {
+            Domain::Time(..) => "a time from ",
+            Domain::Number(..) => "a number from ",
+            Domain::Count(..) => "a whole number from ",
+            Domain::Words(_) | Domain::Files | Domain::Name => "",
+        };
+        write!(f, "{unit}{}", self.values())
     }
 }
 
