@@ -36,7 +36,9 @@ fn log(folder: &Path) -> Vec<String> {
 #[ignore = "needs a sandbox"]
 fn a_seed_fixes_the_trials_and_a_resumed_search_continues_them() {
     let system = SmallSystem::new("");
-    let search = format!("search --black-box --workload set --nemesis kill,partition,power,burst {REPEATABLE}");
+    let search = format!(
+        "search --black-box --workload set --nemesis kill,partition,power,burst --nodes 3 --rate 30 {REPEATABLE}"
+    );
     system.run(&format!("{search} --trials 16 --out whole"), 0);
     let whole = log(&system.folder().join("whole"));
     assert_eq!(whole.len(), 16);

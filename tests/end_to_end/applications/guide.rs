@@ -5,12 +5,12 @@ use crate::{stderr, stdout, tutorial::blocks, whitewater};
 use std::fs;
 
 const PAGE: &str = include_str!("../../../docs/applications.md");
-/// The exit code of each command, and texts of its output.
-const EXPECTED: [(i32, &[&str]); 4] = [
-    (0, &["worker.py"]),
-    (1, &["order # was charged"]),
-    (0, &["was charged", "the messages around"]),
-    (0, &["1 of 1: VALID"]),
+/// For each command: the options that make it independent of the machine's load, its exit code, and texts of its output.
+const EXPECTED: [(&str, i32, &[&str]); 4] = [
+    ("", 0, &["worker.py"]),
+    ("--seed 1 --trials 60 --jobs 1 --deterministic", 1, &["order # was charged"]),
+    ("--budget 15m", 0, &["was charged", "the messages around"]),
+    ("", 0, &["1 of 1: VALID"]),
 ];
 
 #[test]
@@ -31,8 +31,9 @@ fn the_worker_fails_is_repaired_and_passes() {
                 here.push(name);
                 continue;
             }
-            let output = whitewater().args(line.split(' ').skip(1)).current_dir(&here).output().expect("it starts");
-            let (code, texts) = expected.next().expect("each command has an expected result");
+            let (options, code, texts) = expected.next().expect("each command has an expected result");
+            let arguments = line.split(' ').skip(1).chain(options.split_whitespace());
+            let output = whitewater().args(arguments).current_dir(&here).output().expect("it starts");
             assert_eq!(output.status.code(), Some(code), "{line}\n{}{}", stdout(&output), stderr(&output));
             assert_has(&stdout(&output), texts);
         }
