@@ -16,15 +16,19 @@ use whitewater_model::{
 const FUNCTION_MAX: usize = 20;
 
 /// Returns the numbers of operations, such as `24,100 in 20 s (1,205/s): 24,080 ok, 12 failed, 8 unknown`. A history
-/// without times has no rate.
-pub fn operations(stats: &Stats) -> String {
+/// without times has no rate. `excused` of those with an unknown outcome are commands that have failed with an excuse.
+pub fn operations(stats: &Stats, excused: u64) -> String {
     let sum = |outcome: &str| -> u64 { stats.operations.values().filter_map(|outcomes| outcomes.get(outcome)).sum() };
     let (ok, fail, info) = (sum("ok"), sum("fail"), sum("info"));
     let rate = match event_number(stats.duration) {
         Some(_) => String::new(),
         None => format!(" in {} ({}/s)", duration(stats.duration), count(stats.rate.round() as u64)),
     };
-    format!("{}{rate}: {} ok, {} failed, {} unknown", count(ok + fail + info), count(ok), count(fail), count(info))
+    let others = match excused.min(info) {
+        0 => format!("{} unknown", count(info)),
+        excused => format!("{} excused, {} unknown", count(excused), count(info - excused)),
+    };
+    format!("{}{rate}: {} ok, {} failed, {others}", count(ok + fail + info), count(ok), count(fail))
 }
 
 /// Returns the availability, such as `98.2 % of operations got an answer · 2 outages over 500 ms, the

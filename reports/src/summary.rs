@@ -21,6 +21,7 @@ use whitewater_model::{
     exit::Exit,
     store::{RunDir, read_json},
     test::Test,
+    verdict::excused_commands,
 };
 
 /// The number of violations that are described in full. The report contains the others.
@@ -113,7 +114,7 @@ impl Text {
             self.row(if position == 0 { "faults" } else { "" }, &parts.join(" · "));
         }
         self.row("left broken", &left_broken(results.aftermath.as_ref()));
-        self.row("operations", &operations(&results.stats));
+        self.row("operations", &operations(&results.stats, excused_commands(results)));
         self.row("availability", &availability(&results.availability));
         if !results.availability.windows.is_empty() {
             self.row("recovery", &recovery(&Outages::of(results)));

@@ -255,7 +255,7 @@ fn the_verdict_names_a_change_of_the_members_that_was_given_up() {
     let system = with_members("pass")
         .replace("system.toml", ": >", "echo refused >&2; exit 1; : >")
         .faults(&["nemesis = 'membership', kind = 'grow', target = 'one', start = '300ms', duration = '1s'"]);
-    let said = system.simulate("--nodes 3 --rate 10 --schedule faults.toml --time-limit 4s --seed 1", 0);
+    let said = system.simulate("--nodes 3 --rate 10 --schedule faults.toml --time-limit 4s --seed 1", 4);
     assert!(said.contains("a change of the members was given up") && said.contains("refused"), "{said}");
 }
 
@@ -290,9 +290,11 @@ time.sleep(2.5) if is_restarted() else threading.Timer(1.5, stop).start()
 serve(on_disk())";
     let system =
         |pattern| SmallSystem::new(server).node("fail_over = '2s'").tables(&format!("[logs]\nstops = ['{pattern}']"));
-    let said = system("lease * exiting").simulate("--nemesis none --time-limit 6s", 0);
+    let pause = ["nemesis = 'pause', nodes = ['n1'], start = '300ms', duration = '300ms'"];
+    let said = system("lease * exiting").faults(&pause).simulate("--schedule faults.toml --time-limit 6s", 0);
     assert!(said.contains("as its system file allows"), "{said}");
-    system("disk * exiting").simulate("--nemesis none --time-limit 3s --recovery 1s", 1);
+    system("disk * exiting").faults(&pause).simulate("--schedule faults.toml --time-limit 3s --recovery 1s", 1);
+    system("lease * exiting").simulate("--nemesis none --time-limit 3s --recovery 1s", 1);
 }
 
 #[test]

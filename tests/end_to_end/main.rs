@@ -95,6 +95,7 @@ mod systems;
 mod tutorial;
 mod up;
 mod workloads;
+mod works_again;
 
 use folder::{Folder, folder, folder_in_memory};
 use retry::run;

@@ -144,7 +144,7 @@ pub fn spoken(lines: &[String]) -> impl DoubleEndedIterator<Item = &String> {
 }
 
 /// Returns the words with which a process has given the cause of its end: the message of its report, and its last lines.
-pub(crate) fn cause_given(lines: &[String], status: &str) -> String {
+pub fn cause_given(lines: &[String], status: &str) -> String {
     let report = Report::fatal(lines).filter(|report| report.may_end_with(status));
     let last = spoken(lines).rev().take(if is_silent(status) { 0 } else { CAUSE_LINES }).cloned();
     Vec::from_iter(report.map(|report| report.message).into_iter().chain(last)).join("\n")

@@ -54,6 +54,11 @@ impl RunDir {
     pub fn history(&self) -> PathBuf {
         self.0.join("history.jsonl")
     }
+    /// Returns the path of the operations that were tried again after the final reads, in the format of a history.
+    #[doc(hidden)]
+    pub fn retries(&self) -> PathBuf {
+        self.0.join("retries.jsonl")
+    }
     /// Returns the path of the schedule: the planned faults and their effects. It is updated during the run.
     pub fn schedule(&self) -> PathBuf {
         self.0.join("schedule.json")

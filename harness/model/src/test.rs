@@ -1,5 +1,6 @@
 //! The plan of a run, and of each node in it.
 
+mod ability;
 mod answer_fields;
 mod commands;
 mod conventions;
@@ -13,6 +14,7 @@ mod run_spec;
 mod simulated;
 mod walk;
 
+pub use ability::Ability;
 pub use commands::{CommandKind, Commands};
 pub use conventions::Conventions;
 pub use equipment::Equipment;

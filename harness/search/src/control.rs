@@ -1,7 +1,8 @@
 //! The control run, which decides why a program could not start after a fault. If it cannot start without the faults either,
 //! the set-up has a mistake. Otherwise the system has lost or damaged a file, and the failure counts.
 //!
-//! It also decides whether a command that hangs after the faults is meant to end.
+//! It also decides whether a command that hangs after the faults is meant to end, and whether something that has stopped
+//! working can be repeated at all.
 
 use crate::{
     checker::Results,
@@ -12,8 +13,8 @@ use crate::{
     runner::{Observer, RunEvent, SetupProgress},
     shrink::cut::{beginning_before, retained},
     store::{RunDir, replace_json},
-    test::{KeepData, RunSpec, Test},
-    verdict::{Evidence, Gap, GapKind, Harm, Trouble, TroubleKind, Weight, has_outcome},
+    test::{Ability, KeepData, RunSpec, Test},
+    verdict::{Evidence, Gap, GapKind, Harm, RetryOutcome, Trouble, TroubleKind, Weight, has_outcome},
 };
 use std::{
     fs,
@@ -27,6 +28,7 @@ const BEGINNING: &str = "a program may have failed to start after a fault, so th
 const PASSED: &str = "no program failed to start in a control run without faults, so the rule `set-up` excuses none";
 
 const OVERDUE: &str = "a command did not end after the faults, so the test runs again without faults";
+const SUSPECT: &str = "something did not work again after the faults, so the test runs again without faults";
 
 type Ended = Result<(Results, RunDir), Failure>;
 
@@ -65,7 +67,24 @@ pub async fn run<F: Future<Output = Ended>>(
         overdue.iter().for_each(|command| judge_hang(command, &ended, &mut evidence, &mut results));
         let _absent = fs::remove_dir_all(out);
     }
-    if evidence.failed_start.is_some() || !overdue.is_empty() {
+    let suspects = evidence.retried(RetryOutcome::Suspect);
+    let (requests, commands): (Vec<_>, Vec<_>) =
+        suspects.iter().cloned().partition(|it| matches!(it, Ability::Request { .. }));
+    // One action may rightly make another impossible, but it must not break a driver.
+    for (abilities, kept) in [(requests, &faults[..]), (commands, &[])] {
+        if abilities.is_empty() || evidence.is_interrupted {
+            continue;
+        }
+        tell(RunEvent::Warning(SUSPECT.to_owned()));
+        let (mut control, kept) = plan(test.clone(), kept, u64::MAX, &folder);
+        control.abilities_to_repeat.clone_from(&abilities);
+        let out = control.out.clone();
+        if let Ok((ended, control)) = run(control, kept, None).await {
+            judge_suspects(&abilities, &Evidence::read(&control, &ended), &mut evidence, &mut results);
+        }
+        let _absent = fs::remove_dir_all(out);
+    }
+    if evidence.failed_start.is_some() || !overdue.is_empty() || !suspects.is_empty() {
         evidence.conclude(&mut results);
         replace_json(&folder.evidence(), &evidence).map_err(Failure::trouble)?;
         replace_json(&folder.results(), &results).map_err(Failure::trouble)?;
@@ -127,6 +146,18 @@ fn judge_hang(command: &str, control: &Ended, evidence: &mut Evidence, results: 
             evidence.gaps.push(Gap::remark(GapKind::Operations, sentence, true));
         }
     }
+}
+
+/// A suspect stays one unless the control run has come to try it.
+fn judge_suspects(suspects: &[Ability], control: &Evidence, evidence: &mut Evidence, results: &mut Results) {
+    evidence.is_interrupted |= control.is_interrupted;
+    if control.is_interrupted || !control.troubles.is_empty() {
+        return;
+    }
+    let mut tried = suspects.to_vec();
+    tried.retain(|ability| control.retries.iter().any(|retry| retry.ability == *ability));
+    let closed = evidence.decide_suspects(&tried, &control.retried(RetryOutcome::Worked));
+    results.warnings.retain(|warning| closed.iter().all(|gap| gap.sentence != *warning));
 }
 
 /// Passes on all events but the verdict, which a control run may change.

@@ -105,7 +105,7 @@ pub fn operations(run: &Run) -> Markup {
                 p { "No operation was recorded." }
             } @else {
                 (latency_table(stats))
-                p.hint { "Latencies are those of ok operations. Fail: certainly did not happen. Info: the outcome is unknown." }
+                p.hint { "Latencies are those of ok operations. Fail: certainly did not happen. Info: the outcome is unknown, or a command has failed with an excuse." }
             }
             (errors(run))
         }

@@ -137,13 +137,15 @@ fn a_supervisor_excuses_an_exit_but_no_bad_access_and_doctor_suggests_it() {
 
 #[test]
 #[ignore = "needs a sandbox and Python"]
-fn a_supervised_worker_may_end_all_the_time_but_not_fail_all_the_time() {
-    let options = "--nemesis none --time-limit 3s --rate 5";
-    with_worker("echo up; sleep 0.3").simulate(options, 0);
-    assert_has(&with_worker("echo up; sleep 0.3; exit 1").simulate(options, 3), &["it keeps failing"]);
-    let slowly = |worker| application(WORKER, &[("serial_driver_a", ""), ("eventually_a", "sleep 55")], worker);
-    assert_has(&slowly("echo up; sleep 12; exit 1").simulate(options, 3), &["it keeps failing"]);
-    slowly("echo up; sleep 45; exit 1").simulate(options, 0);
+fn a_supervised_worker_may_end_at_any_time_but_fail_only_after_a_fault() {
+    let calm = "--nemesis none --time-limit 3s --rate 5";
+    with_worker("echo up; sleep 0.3").simulate(calm, 0);
+    with_worker("mkdir /tmp/early && exit 1; echo up; exec sleep 99").simulate(calm, 0);
+    assert_has(&with_worker("echo up; sleep 2.5; exit 1").simulate(calm, 1), &["no fault or request to stop"]);
+    let slowly =
+        |worker| application(WORKER, &[("serial_driver_a", ""), ("eventually_a", "sleep 55")], worker).faults(&[POWER]);
+    slowly("echo up; sleep 12; exit 1").simulate(OPTIONS, 1);
+    slowly("echo up; sleep 45; exit 1").simulate(OPTIONS, 0);
 }
 
 #[test]

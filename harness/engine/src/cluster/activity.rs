@@ -2,6 +2,7 @@
 
 use super::{Cluster, restarts::Restarts};
 use std::{
+    collections::BTreeMap,
     io,
     process::{Child, Command},
     sync::{
@@ -17,6 +18,8 @@ use tokio::{
 
 /// How long a fault waits for a command that it can hit.
 const WORK_WAIT: Duration = Duration::from_secs(1);
+/// How long a process may need to end after an error, and Whitewater to notice that.
+const EXIT_WAIT: Duration = Duration::from_secs(1);
 
 #[derive(Default)]
 pub(crate) struct Activity {
@@ -25,6 +28,10 @@ pub(crate) struct Activity {
     /// The number of faults that have begun, and are not undone yet.
     pub faults: watch::Sender<usize>,
     last_heal: watch::Sender<Option<Instant>>,
+    /// Whether a fault is over, but could not be undone or was left in place.
+    has_lasting_fault: AtomicBool,
+    /// When all nodes were ready, and the store was created.
+    pub end_of_setup: OnceLock<Instant>,
     /// Whether a fault has asked that no command start until the final checks.
     pub are_commands_stopped: AtomicBool,
     /// The number of drivers that run, and the time that the last one has needed.
@@ -33,6 +40,8 @@ pub(crate) struct Activity {
     pub later_seed: OnceLock<u64>,
     pub extra_operations: Arc<ExtraOperations>,
     pub restarts: Arc<Restarts>,
+    /// The time of the last start of each node.
+    pub(super) starts: std::sync::Mutex<BTreeMap<String, Instant>>,
 }
 
 /// Passes operations beyond the rate to clients that wait for their turn.
@@ -59,7 +68,8 @@ impl ExtraOperations {
 }
 
 impl Activity {
-    pub fn end_fault(&self, now: Instant) {
+    pub fn end_fault(&self, now: Instant, is_undone: bool) {
+        self.has_lasting_fault.fetch_or(!is_undone, Relaxed);
         self.last_heal.send_replace(Some(now));
         self.faults.send_modify(|faults| *faults -= 1);
     }
@@ -67,7 +77,8 @@ impl Activity {
     /// Returns for how long no fault had been in force at a time. That is zero if there was one since, and `None` if there was
     /// none at all.
     pub fn calm_before(&self, time: Instant) -> Option<Duration> {
-        let last = if *self.faults.borrow() > 0 { time } else { (*self.last_heal.borrow())? };
+        let is_in_force = *self.faults.borrow() > 0 || self.has_lasting_fault.load(Relaxed);
+        let last = if is_in_force { time } else { (*self.last_heal.borrow())? };
         Some(time.saturating_duration_since(last))
     }
 
@@ -92,6 +103,22 @@ impl Activity {
 }
 
 impl Cluster {
+    /// Returns whether a fault may explain the failure of a process that began at this time: it has lived during a fault, or
+    /// began before the system had to recover from one. It may notice a broken connection at any later time.
+    pub(crate) fn may_feel_fault(&self, begun: Instant) -> bool {
+        let recovery = Duration::from_millis(self.test.recovery_ms);
+        self.activity.calm_before(begun).is_some_and(|calm| calm <= recovery)
+    }
+
+    /// Returns whether a process may have failed because something that it needs had not started yet.
+    pub(super) fn may_be_early(&self, begun: Instant, ended: Instant) -> bool {
+        let Some(end) = self.activity.end_of_setup.get().copied() else { return true };
+        if self.test.faults_at_start {
+            return begun < end + self.start_limit();
+        }
+        begun < end && ended < end + self.start_time() + EXIT_WAIT
+    }
+
     /// Starts a program that shares the network, the disk, the clock and the faults of a node.
     pub(crate) fn spawn_on(&self, node: &str, mut command: Command) -> io::Result<Child> {
         self.clock(node).filter(|_| self.profile.allows_tracing).inspect(|clock| clock.follow(&mut command));

@@ -2,6 +2,7 @@
 
 use super::Cluster;
 use crate::{
+    lock,
     system::LogRules,
     verdict::{EndFacts, Manner, Rule, Stall},
     world::{ChildEnd, Ended, ProcessEnd, UnexpectedExit},
@@ -15,6 +16,8 @@ pub(crate) struct NodeEnd {
     pub pid: u32,
     /// The program of a descendant of that process, if only the descendant has ended.
     pub child: Option<String>,
+    /// When the node was last started before this.
+    pub begun: Instant,
     pub noticed: Instant,
     /// `None` for a process in a deadlock, which still exists.
     pub status: Option<ExitStatus>,
@@ -49,18 +52,20 @@ impl Cluster {
         let rules = &self.system.spec().log_rules;
         let is_announced = self.system.capabilities().inspector.has_announced_stop(rules, &node, &last_output)
             && !has_panicked(status, &last_output, rules);
+        let begun = self.begun(&node);
+        let has_reason = status.success() || self.may_feel_fault(begun) || self.may_be_early(begun, noticed);
         let conditions = [
             (Rule::AskedToStop, was_asked_to_end),
             (Rule::OwnDisk, was_failure_expected && status.code().is_some_and(|code| code != 0)),
             (Rule::Membership, is_changing),
             // A system whose files are known has to refuse them in its own way.
             (Rule::DamagedFile, is_damaged && self.system.capabilities().data_files.is_none()),
-            (Rule::Announced, is_announced),
-            (Rule::Supervised, self.system.spec().role(Some(self.test.role_name(&node))).is_supervised),
+            (Rule::Announced, has_reason && is_announced),
+            (Rule::Supervised, has_reason && self.system.spec().role(Some(self.test.role_name(&node))).is_supervised),
             (Rule::DiskError, self.has_disk_error(&node)),
         ];
         let facts = EndFacts::new(Manner::of(status, guest::has_bad_access(pid), &last_output, rules), conditions);
-        NodeEnd { node, pid, child: None, noticed, status: Some(status), last_output, facts }
+        NodeEnd { node, pid, child: None, begun, noticed, status: Some(status), last_output, facts }
     }
 
     /// Returns the end if it is a bad access. A parent may handle each other failure of its child.
@@ -71,7 +76,17 @@ impl Cluster {
             return None;
         }
         let facts = EndFacts::new(manner, []);
-        Some(NodeEnd { node, pid: root, child: Some(program), noticed, status: Some(status), last_output, facts })
+        let begun = self.begun(&node);
+        Some(NodeEnd {
+            node,
+            pid: root,
+            begun,
+            child: Some(program),
+            noticed,
+            status: Some(status),
+            last_output,
+            facts,
+        })
     }
 
     /// A shell that has started the server dies of the stop signal first, so its wait status hides a later crash of the server.
@@ -93,11 +108,17 @@ impl Cluster {
             node: node.to_owned(),
             pid,
             child: None,
+            begun: self.begun(node),
             noticed: self.now(),
             status: None,
             last_output: self.last_output(node),
             facts: EndFacts::new(Manner::Deadlock, [(Rule::DiskError, self.has_disk_error(node))]),
         })
+    }
+
+    /// Returns when the last process of a node was started.
+    fn begun(&self, node: &str) -> Instant {
+        lock(&self.activity.starts).get(node).copied().unwrap_or_else(|| self.now())
     }
 
     fn has_disk_error(&self, node: &str) -> bool {

@@ -124,10 +124,6 @@ impl Cluster {
         };
     }
 
-    pub(crate) fn is_changing(&self, node: &str) -> bool {
-        self.ends().changing.contains(node)
-    }
-
     /// Returns whether such a node has ended since the last call, without an error of its disk.
     pub(crate) fn take_excused_end(&self, node: &str) -> bool {
         self.ends().newly_ended.remove(node)
@@ -237,6 +233,7 @@ impl Cluster {
             stop.is_restarted = true;
             has_noticed |= stop.error.is_none() && !stop.is_announced;
         }
+        lock(&self.activity.starts).insert(node.to_owned(), self.now());
         has_noticed
     }
 

@@ -1,6 +1,6 @@
 //! All settings of a run.
 
-use super::Test;
+use super::{Ability, Test};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 use serde_json::value::RawValue;
 use std::ops::{Deref, DerefMut};
@@ -12,6 +12,9 @@ use std::ops::{Deref, DerefMut};
 pub struct RunSpec {
     #[serde(flatten, skip_deserializing)]
     pub base: Test,
+    /// Set in a control run, which has to show whether these work again and again after its workload.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub abilities_to_repeat: Vec<Ability>,
 }
 
 impl RunSpec {

@@ -74,6 +74,11 @@ impl EndFacts {
         self.conditions.iter().copied().find(|rule| rule.allows(self.manner))
     }
 
+    /// Returns whether a command has run to its end, with only expected errors.
+    pub fn is_expected(&self) -> bool {
+        self.excuse() == Some(Rule::Expected)
+    }
+
     /// Returns why an end counts although the condition of a rule held.
     pub fn objection(&self) -> Option<String> {
         let rule = self.conditions.last().filter(|_| self.excuse().is_none())?;
@@ -102,6 +107,12 @@ pub fn summary_of_commands(succeeded: u64) -> String {
 
 fn count_name(rule: Rule) -> String {
     format!("excused by {rule}")
+}
+
+/// Returns how many commands have failed with an excuse. A history has them as operations with an unknown outcome.
+pub fn excused_commands(results: &Results) -> u64 {
+    let Some(commands) = results.checkers.get(Commands::NAME) else { return 0 };
+    Rule::ALL.iter().filter_map(|rule| commands.counts.get(&count_name(*rule))).sum()
 }
 
 /// Returns the excused ends by their checker and their rule.

@@ -5,8 +5,9 @@
 //! | a violation that no trouble may have caused | 1 |
 //! | an interruption | 130 |
 //! | a mistake in the set-up, or another trouble | 254, 255 |
+//! | a failed recovery | 3 |
 //! | a checker that could not decide | 2 |
-//! | a missed limit | 3 |
+//! | another missed limit | 3 |
 //! | a gap because of which the run proves nothing | 4 |
 //! | none of these | 0 |
 //!
@@ -65,11 +66,15 @@ fn decide(evidence: &Evidence) -> (Exit, Reason) {
             _ => (Exit::Trouble, Reason::new(sentence).with([until_then(evidence)])),
         };
     }
-    if let Some(gap) = gaps(evidence, Weight::Unknown).next() {
-        return (Exit::Unknown, Reason::new(&gap.sentence));
+    // A system that did not recover explains the other missed limits, and the checks that lack their final reads.
+    if let Some(recovery) = standing.iter().find(|it| it.checker == RECOVERY) {
+        return (Exit::Gate, Reason::new(recovery.sentence()));
     }
-    // A cluster that did not recover explains the other missed limits.
-    if let Some(limit) = standing.iter().min_by_key(|it| it.checker != RECOVERY) {
+    if let Some(gap) = gaps(evidence, Weight::Unknown).next() {
+        let missed = standing.first().map(|limit| format!("a limit was missed, too: {}", limit.sentence()));
+        return (Exit::Unknown, Reason::new(&gap.sentence).with(missed));
+    }
+    if let Some(limit) = standing.first() {
         return (Exit::Gate, Reason::new(limit.sentence()));
     }
     let mut decisive = sentences(evidence, Weight::ProvesNothing);

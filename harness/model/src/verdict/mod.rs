@@ -4,6 +4,7 @@
 //! | --- | --- | --- |
 //! | [`Accusation`] | that the system has violated a property, or missed a limit | the checker that found it |
 //! | [`End`] | in which [`Manner`] a program has failed, and for which [`Rule`]s the conditions held | the cluster, or the runner of commands |
+//! | [`Retry`] | whether something that had failed has worked again after the faults | the phase of recovery |
 //! | [`Gap`] | what the run has not shown | the step that skipped it, or could not decide |
 //! | [`Trouble`] | that Whitewater, the machine or the user's set-up has failed, and what that may have caused | the part that failed |
 //!
@@ -19,6 +20,7 @@ mod identity;
 mod judge;
 mod manner;
 mod reason;
+mod retry;
 mod rule;
 #[allow(clippy::disallowed_methods)]
 mod stored;
@@ -26,7 +28,7 @@ mod topic;
 mod trouble;
 
 pub use accusation::{Accusation, Judged, MESSAGES, Origin};
-pub use end::{End, EndFacts, FailedTest, has_outcome, summary_of_commands};
+pub use end::{End, EndFacts, FailedTest, excused_commands, has_outcome, summary_of_commands};
 pub use gap::{Gap, GapKind, Weight};
 pub use identity::{
     Identity,
@@ -35,6 +37,7 @@ pub use identity::{
 pub use judge::{Judgement, judge};
 pub use manner::{Manner, Stall};
 pub use reason::Reason;
+pub use retry::{Retry, RetryOutcome};
 pub use rule::Rule;
 pub use stored::save_subject;
 pub use topic::Topic;
@@ -65,6 +68,8 @@ pub struct Evidence {
     pub failed_start: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub missing_module: Option<crate::launch::MissingModule>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub retries: Vec<Retry>,
     pub gaps: Vec<Gap>,
     pub troubles: Vec<Trouble>,
     pub is_interrupted: bool,

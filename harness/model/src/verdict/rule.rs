@@ -24,7 +24,7 @@ pub enum Rule {
     Announced,
     /// The disk has returned an error, and the program has not worked normally since.
     DiskError,
-    /// The role of a node has a supervisor.
+    /// The role of a node has a supervisor, and a fault may have caused its failure.
     Supervised,
     /// A command has failed under a fault, and only with errors that `expected` lists.
     Expected,
@@ -41,7 +41,6 @@ pub enum Rule {
 }
 
 impl Rule {
-    #[cfg(test)]
     pub(super) const ALL: [Rule; 15] = {
         use Rule::*;
         [

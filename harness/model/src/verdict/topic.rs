@@ -27,6 +27,8 @@ pub enum Topic {
     FinallyNotRun { command: String },
     MissingTool { command: String, tool: String },
     StalledCommand { command: String, has_succeeded: bool, stall: Stall },
+    NotWorkingAgain { key: String },
+    UnknownMembers,
     // Only stored files have such a topic. It is shown and counted, and decides nothing.
     Retired { sentence: String },
 }
@@ -75,6 +77,8 @@ impl fmt::Display for Topic {
             Topic::MissingTool { command, tool } => &format!("{command} called {tool}, which is not installed"),
             Topic::StalledCommand { command, has_succeeded: true, stall } => &format!("{command} was stopped: {stall}"),
             Topic::StalledCommand { command, stall, .. } => &format!("{command} never succeeded: {stall}"),
+            Topic::NotWorkingAgain { key } => &format!("`{key}` was not seen to work again after the faults"),
+            Topic::UnknownMembers => "a change of the members was not undone, so not every node had to recover",
             Topic::Retired { sentence } => sentence,
         };
         f.write_str(sentence)

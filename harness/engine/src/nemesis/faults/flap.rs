@@ -42,13 +42,14 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     let Some((note, planned)) = rule::begin(context, planned, fault, &phrase, true).await else { return };
     let before = network.all_counters();
     context.tell(fault);
+    let links = context.with_spares(fault);
     let mut cuts = 0;
     let wait = |time: Duration| context.wait_until(planned.end_ns.min(context.now() + time.as_nanos() as u64));
     while context.now() < planned.end_ns {
-        network.cut(&fault.links);
+        network.cut(&links);
         cuts += 1;
         let goes_on = wait(down).await;
-        network.restore(&fault.links);
+        network.restore(&links);
         if !goes_on || !wait(up).await {
             break;
         }

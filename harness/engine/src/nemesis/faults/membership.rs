@@ -10,7 +10,7 @@
 //! allow this.
 
 use super::{
-    rejoin::{self, Rejoiner},
+    rejoin::{self, Patience, Rejoiner},
     *,
 };
 use crate::{
@@ -23,8 +23,6 @@ use std::collections::BTreeSet;
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
 /// The pause between two attempts.
 const PAUSE: Duration = Duration::from_millis(50);
-/// How long undoing a change may take after the other faults. Nodes that they have killed have to return first.
-const UNDO_TIMEOUT: Duration = Duration::from_secs(20);
 
 pub(super) const FAMILY: Family = Family {
     name: "membership",
@@ -106,7 +104,7 @@ async fn change_members(context: &NemesisContext<'_>, wish: Wish, planned: &Plan
         fault.evidence.note = reason;
         return;
     }
-    if rejoins && *are_changed {
+    if *are_changed {
         fault.evidence.note = "an earlier change was not confirmed, so the members are not known".to_owned();
         return;
     }
@@ -126,7 +124,7 @@ async fn change_members(context: &NemesisContext<'_>, wish: Wish, planned: &Plan
 
     fault.started = Some(context.now());
     let mut operator = Operator::new(context);
-    operator.rejoiner = rejoins.then(|| Rejoiner::new(context, founders.clone()));
+    operator.rejoiner = rejoins.then(|| Rejoiner::new(context, fault.id, founders.clone()));
     if rejoins {
         // These changes take seconds.
         context.tell(fault);
@@ -148,14 +146,8 @@ async fn change_members(context: &NemesisContext<'_>, wish: Wish, planned: &Plan
         return;
     }
 
-    let mut since = cluster.now();
-    let has_time = || {
-        if context.has_planned_time() {
-            since = cluster.now();
-        }
-        cluster.now() - since < UNDO_TIMEOUT
-    };
-    let restored = operator.reach(&founders, has_time).await;
+    let mut patience = Patience::new(context, fault.id);
+    let restored = operator.reach(&founders, || patience.has_time()).await;
     *are_changed = restored.is_err();
     operator.rejoiner.iter().for_each(|rejoiner| rejoiner.report(fault));
     fault.healed = restored.is_ok().then(|| context.now());

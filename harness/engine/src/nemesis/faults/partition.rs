@@ -26,8 +26,8 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
 
     let before = network.all_counters();
     fault.started = Some(context.now());
-    network.cut(&chosen.links);
-    fault.links_cut = chosen.links;
+    fault.links_cut = context.with_spares(fault);
+    network.cut(&fault.links_cut);
     fault.evidence.effect = Effect::Indeterminate;
     fault.evidence.note = format!("{} links cut{}", fault.links_cut.len(), chosen.note);
     context.keep_in_force(&planned, fault).await;

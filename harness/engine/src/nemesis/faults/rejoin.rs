@@ -38,6 +38,7 @@ pub(super) fn warning(faults: &[Fault]) -> Option<String> {
 /// Changes the members, and knows them by the changes that the system has confirmed.
 pub(super) struct Rejoiner<'a> {
     context: &'a NemesisContext<'a>,
+    fault: u64,
     members: Members,
     /// Whether a change was given up, so that the members are not known.
     is_lost: bool,
@@ -47,8 +48,8 @@ pub(super) struct Rejoiner<'a> {
 }
 
 impl<'a> Rejoiner<'a> {
-    pub fn new(context: &'a NemesisContext<'a>, members: Members) -> Rejoiner<'a> {
-        Rejoiner { context, members, is_lost: false, requests: 0, ends: 0 }
+    pub fn new(context: &'a NemesisContext<'a>, fault: u64, members: Members) -> Rejoiner<'a> {
+        Rejoiner { context, fault, members, is_lost: false, requests: 0, ends: 0 }
     }
 
     /// Adds what went wrong to the evidence of a fault.
@@ -80,7 +81,7 @@ impl<'a> Rejoiner<'a> {
         cluster.set_changing(node, true);
         let others: Members = self.members.iter().filter(|member| *member != node).cloned().collect();
         context.may_vote(others.clone());
-        let mut patience = Patience::new(context, node);
+        let mut patience = Patience::new(context, self.fault);
         while let Err(error) = self.ask(&Change::Remove(node), &others).await {
             if !patience.wait().await {
                 bring_back(context, node).await;
@@ -98,7 +99,7 @@ impl<'a> Rejoiner<'a> {
         cluster.set_changing(node, true);
         cluster.let_join(node, &others);
         context.may_vote(all.clone());
-        let (mut patience, mut head_start) = (Patience::new(context, node), Duration::ZERO);
+        let (mut patience, mut head_start) = (Patience::new(context, self.fault), Duration::ZERO);
         while !self.try_to_join(node, head_start, &mut patience).await? {
             self.ends += 1;
             self.withdraw(node, &mut patience).await?;
@@ -189,31 +190,31 @@ impl<'a> Rejoiner<'a> {
     }
 }
 
-/// The time that a change may still take. Time in which other faults hinder it does not count.
-struct Patience<'a> {
+/// The time that a change may still take. It is given up only if it has had all of that time without another fault.
+pub(super) struct Patience<'a> {
     context: &'a NemesisContext<'a>,
-    node: &'a str,
-    left: Duration,
-    since: Instant,
+    fault: u64,
+    calm_since: Instant,
 }
 
 impl<'a> Patience<'a> {
-    fn new(context: &'a NemesisContext<'a>, node: &'a str) -> Patience<'a> {
-        let cluster = context.cluster;
-        Patience { context, node, left: cluster.start_limit() + cluster.restart_limit(), since: cluster.now() }
+    pub fn new(context: &'a NemesisContext<'a>, fault: u64) -> Patience<'a> {
+        Patience { context, fault, calm_since: context.cluster.now() }
+    }
+
+    pub fn has_time(&mut self) -> bool {
+        let (context, cluster) = (self.context, self.context.cluster);
+        // A fault that is to be left in place ends only with the workload, which may wait for this change.
+        let is_hindered = !context.is_alone(self.fault) && !cluster.test().leave_broken;
+        if is_hindered || context.has_planned_time() {
+            self.calm_since = cluster.now();
+        }
+        cluster.now() - self.calm_since < cluster.start_limit() + cluster.restart_limit()
     }
 
     /// Waits until the next attempt. Returns false if there is no time for one.
     async fn wait(&mut self) -> bool {
-        let (context, cluster) = (self.context, self.context.cluster);
-        cluster.sleep(PAUSE).await;
-        let is_held = |node: &&String| context.is_held_down(node);
-        let is_one_down =
-            cluster.nodes().iter().filter(is_held).any(|node| node != self.node && !cluster.is_changing(node));
-        let is_split = is_one_down || !cluster.links().links_cut().is_empty();
-        let is_hindered = context.has_planned_time() || !context.is_over() && is_split;
-        let passed = cluster.now() - std::mem::replace(&mut self.since, cluster.now());
-        self.left = self.left.saturating_sub(if is_hindered { Duration::ZERO } else { passed });
-        !self.left.is_zero()
+        self.context.cluster.sleep(PAUSE).await;
+        self.has_time()
     }
 }

@@ -80,6 +80,28 @@ impl NemesisContext<'_> {
         links
     }
 
+    /// Adds the links of the spare nodes to a cut, because one may join before the cut ends. It is on the larger side: it loses
+    /// the same links as the member that loses the fewest.
+    pub fn with_spares(&self, fault: &Fault) -> Vec<Link> {
+        let cut = &fault.links;
+        let lost = |node: &String| cut.iter().filter(|link| link.from == *node || link.to == *node).count();
+        let members = self.cluster.test().first_nodes();
+        let mut links = cut.clone();
+        let Some(neighbour) = members.iter().min_by_key(|node| (lost(node), fault.nodes.contains(node))) else {
+            return links;
+        };
+        for spare in self.cluster.spares().iter().filter(|spare| lost(spare) == 0) {
+            for link in cut.iter().filter(|link| !link.is_of_clients()) {
+                if link.from == *neighbour {
+                    links.push(Link { from: spare.clone(), to: link.to.clone() });
+                } else if link.to == *neighbour {
+                    links.push(Link { from: link.from.clone(), to: spare.clone() });
+                }
+            }
+        }
+        links
+    }
+
     pub fn lives(&self, node: &str) -> bool {
         matches!(self.cluster.state(node), ProcessState::Running | ProcessState::Stopped)
     }

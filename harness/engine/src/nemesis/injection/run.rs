@@ -68,7 +68,7 @@ pub(crate) async fn run_cued(
     stop: watch::Receiver<bool>,
     sink: &dyn Sink,
 ) -> Vec<Fault> {
-    let context = &NemesisContext::new(0, cluster, epoch, stop, sink);
+    let context = &NemesisContext { is_cued: true, ..NemesisContext::new(0, cluster, epoch, stop, sink) };
     let lives = stream::poll_fn(|task| plan.poll_recv(task)).map(|planned| {
         context.stages.send_modify(|stages| stages.resize(stages.len().max(planned.id as usize + 1), Stage::Waiting));
         async move { context.live(&planned).await }
@@ -117,6 +117,8 @@ pub(crate) struct NemesisContext<'a> {
     /// The position of the leader among the nodes when each episode began.
     pub(super) episodes: Mutex<BTreeMap<String, usize>>,
     epoch: Instant,
+    /// Whether the faults arrive one by one during the workload.
+    is_cued: bool,
     stop: watch::Receiver<bool>,
     pub(super) sink: &'a dyn Sink,
     /// The stage that each fault has reached, by its number.
@@ -140,6 +142,7 @@ impl<'a> NemesisContext<'a> {
             episodes: Mutex::default(),
             voters: std::sync::Mutex::new(vec![cluster.test().first_nodes().into_iter().collect()]),
             epoch,
+            is_cued: false,
             stop,
             sink,
             stages: watch::Sender::new(vec![Stage::Waiting; faults]),
@@ -210,7 +213,7 @@ impl<'a> NemesisContext<'a> {
         };
         tokio::join!(biased; (planned.kind.inject)(self, &planned, fault), release);
         drop(trap);
-        activity.end_fault(self.cluster.now());
+        activity.end_fault(self.cluster.now(), fault.started.is_none() || fault.healed.is_some());
         Ok(())
     }
 
@@ -327,10 +330,18 @@ impl<'a> NemesisContext<'a> {
     /// Returns whether a fault may go on waiting for its effect. After its planned end it may do so for the time of a start,
     /// unless another fault is in force: a busy machine is then the likely cause of the delay.
     pub(crate) fn may_wait(&self, planned: &PlannedFault) -> bool {
-        let is_other = |(id, stage): (usize, &Stage)| id as u64 != planned.id && *stage == Stage::Begun;
-        let is_alone = !self.stages.borrow().iter().enumerate().any(is_other);
-        let overtime = if is_alone && !self.is_over() { self.cluster.restart_limit().as_nanos() as u64 } else { 0 };
+        let overtime = if self.is_alone(planned.id) && !self.is_over() {
+            self.cluster.restart_limit().as_nanos() as u64
+        } else {
+            0
+        };
         self.now() < planned.end_ns.saturating_add(overtime)
+    }
+
+    /// Returns whether no other fault than this one is in force, or is still being undone.
+    pub fn is_alone(&self, id: u64) -> bool {
+        let is_other = |(other, stage): (u64, &Stage)| other != id && matches!(stage, Stage::Begun | Stage::Due);
+        !(0..).zip(self.stages.borrow().iter()).any(is_other)
     }
 
     /// Records and reports that a fault begins now, whose effect is measured later.
@@ -391,7 +402,9 @@ impl<'a> NemesisContext<'a> {
     /// given up before. A paced run has short faults, and waits for each repair.
     pub fn has_planned_time(&self) -> bool {
         let test = self.cluster.test();
-        !self.is_over() && test.pacing.is_none() && self.now() / 1_000_000 < test.time_limit_ms
+        // A trial learns its time limit only when that has come.
+        let has_time = self.is_cued || self.now() / 1_000_000 < test.time_limit_ms;
+        !self.is_over() && test.pacing.is_none() && has_time
     }
 
     /// Returns the time in ns since the start of the run.

@@ -82,6 +82,7 @@ mod tests {
             node: "n2".to_owned(),
             status: Some(ExitStatus::from_raw(6)),
             last_output: "assertion failed\nnote: in append\n".to_owned(),
+            begun: clock.instant(0),
             noticed: clock.instant(7),
         };
         let Judged { result, origins } = judge(&[end], clock);

@@ -17,7 +17,7 @@ use crate::{
     store::{Recorded, RunDir},
     system::{LogRules, Profile},
     test::RunSpec,
-    verdict::{Gap, Trouble},
+    verdict::{Gap, Retry, Trouble},
     world::UnexpectedExit,
 };
 
@@ -41,6 +41,7 @@ pub(crate) struct Progress {
     pub(crate) load: Load,
     pub(crate) not_recovered: Option<String>,
     pub(crate) gaps: Vec<Gap>,
+    pub(crate) retries: Vec<Retry>,
     pub(crate) aftermath: Option<Aftermath>,
     pub(crate) early_stop: Option<EarlyStop>,
     pub(crate) digests: Digests,

@@ -23,8 +23,9 @@ use std::collections::BTreeMap;
 /// The reason for exit code 4 if operations succeeded, but no checker could judge them.
 pub const NOTHING_TO_JUDGE: &str = "no checker had anything to judge";
 
-fn is_served(record: &Record) -> bool {
+fn is_served(facts: &Facts, record: &Record) -> bool {
     record.operations.iter().any(|operation| operation.outcome == Outcome::Ok)
+        || facts.command_ends.values().any(|end| end.facts.is_expected())
 }
 
 /// `unseen` is the remark on writes that no read has seen.
@@ -35,8 +36,8 @@ pub(crate) fn of_operations(
     unseen: Option<Remark>,
 ) -> Vec<Gap> {
     let test = &facts.sources.test;
-    let mut gaps = Vec::from_iter(nothing_judged(is_served(record), checkers));
-    if !is_served(record) {
+    let mut gaps = Vec::from_iter(nothing_judged(is_served(facts, record), checkers));
+    if !is_served(facts, record) {
         return gaps;
     }
     let remark = |sentence| Gap::remark(GapKind::Operations, sentence, false);
@@ -95,7 +96,7 @@ pub(crate) fn nothing_judged(is_served: bool, checkers: &BTreeMap<String, CheckR
 /// `is_undisturbed` says that nothing has ended the run early, so that it should have had its faults and its fail-over.
 pub(crate) fn of_faults(facts: &Facts, record: &Record, coverage: &[Situation], is_undisturbed: bool) -> Vec<Gap> {
     let test = &facts.sources.test;
-    if !is_served(record) {
+    if !is_served(facts, record) {
         return Vec::new();
     }
     let has_fail_overs = facts.profile.has_links && test.demands_service();

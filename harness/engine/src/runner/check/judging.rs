@@ -43,6 +43,7 @@ pub(crate) fn judge(mut facts: Facts) -> (Results, Evidence) {
         record.operations.iter_mut().for_each(|operation| operation.node = None);
     }
     let mut evidence = evidence_of_phases(&facts);
+    facts.progress.retries.iter().for_each(|retry| evidence.add_retry(retry.clone()));
     let mut judged = check_record(&facts, &record, safety);
     judged.extend(check_programs(&facts, &record, &mut evidence));
     for (checker, judged) in &judged {
@@ -82,7 +83,12 @@ fn record(facts: &mut Facts) -> (Record, CheckResult) {
         facts.warnings.extend(traces.missing());
     }
     let faults = &mut facts.progress.faults;
-    kind_of(&sources.test).discount_faults(faults, &facts.recorded.operations, facts.profile.has_server);
+    kind_of(&sources.test).discount_faults(
+        faults,
+        &facts.recorded.operations,
+        &facts.command_ends,
+        facts.profile.has_server,
+    );
     let record = Record {
         defect: facts.recorded.error.as_ref().map(ToString::to_string),
         faults: faults.clone(),
@@ -131,7 +137,7 @@ fn check_record(facts: &Facts, record: &Record, safety: CheckResult) -> BTreeMap
     let with_origins = |(name, result): (String, CheckResult)| {
         let origins = match (name.as_str(), &facts.traffic) {
             // The history alone does not say in which manner a command has ended.
-            (Commands::NAME, _) if result.verdict == Verdict::Invalid => {
+            (Commands::NAME, _) if result.verdict != Verdict::Unknown => {
                 return (name, kind_of(test).failures(record, &facts.command_ends).unwrap_or_else(|| result.into()));
             }
             (traffic::PROTOCOL, Some(traffic)) => traffic::origins(traffic, &result, record, facts.clock),

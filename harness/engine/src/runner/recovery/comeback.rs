@@ -24,7 +24,7 @@ use std::{
 };
 use tokio::{sync::watch, task::spawn_blocking, time::timeout};
 
-/// A supervised node has recovered when it has not failed for this time.
+/// A supervised node has recovered when it has not failed for at least this time.
 const STEADY: Duration = Duration::from_secs(5);
 /// The number of keys that a sentence lists.
 const KEYS_MAX: usize = 3;
@@ -58,26 +58,21 @@ pub(crate) async fn await_nodes(cluster: &Cluster, nodes: &[String], healing: In
 /// Waits until a supervised node has stopped failing. One that gets ready between its exits would otherwise pass for recovered.
 async fn await_steady(cluster: &Cluster, node: &str, limit: Duration) -> Result<(), String> {
     let deadline = cluster.now() + limit;
-    while let Some(last) = supervised_failures(cluster, node).pop().filter(|it| it.noticed + STEADY > cluster.now()) {
-        if last.noticed > deadline {
+    while let Some(last) = supervised_failures(cluster, node).pop().filter(|it| steady_at(cluster, it) > cluster.now())
+    {
+        if last.begun > deadline {
             return Err(keeps_failing(&last));
         }
-        cluster.sleep_until(last.noticed + STEADY).await;
+        cluster.sleep_until(steady_at(cluster, &last)).await;
     }
     Ok(())
 }
 
-/// Returns a sentence for each supervised node that has failed repeatedly during the last checks, too slowly for
-/// [`await_steady`] to see it. One late failure is allowed, because a node may notice a broken connection only when it uses it.
-pub(crate) fn late_failures(cluster: &Cluster, nodes: &[String], healing: Instant) -> Vec<String> {
-    let limit = Duration::from_millis(cluster.test().recovery_ms);
-    let sentence = |node: &String| {
-        let mut late = supervised_failures(cluster, node);
-        late.retain(|end| end.noticed > healing + limit + 2 * cluster.start_time());
-        let [_, .., last] = &late[..] else { return None };
-        Some(not_back(cluster, node, &keeps_failing(last)))
-    };
-    nodes.iter().filter(|node| !cluster.has_damaged_data(node)).filter_map(sentence).collect()
+/// Returns the time until which a node has to run after this failure. A process that has met no fault may fail as late again.
+fn steady_at(cluster: &Cluster, end: &NodeEnd) -> Instant {
+    let has_met_fault = cluster.activity.calm_before(end.begun).is_some_and(|calm| calm.is_zero());
+    let life = if has_met_fault { Duration::ZERO } else { end.noticed.saturating_duration_since(end.begun) };
+    end.noticed + STEADY + 2 * life
 }
 
 fn supervised_failures(cluster: &Cluster, node: &str) -> Vec<NodeEnd> {

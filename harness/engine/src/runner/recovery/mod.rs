@@ -6,6 +6,7 @@ pub(super) mod final_reads;
 pub(super) mod laggards;
 mod pacing;
 pub(super) mod replicas;
+pub(super) mod retry;
 pub(super) mod service;
 
 use super::{
@@ -14,7 +15,8 @@ use super::{
 };
 use crate::{
     checker::{Aftermath, CheckResult, Rounds},
-    history::Outcome,
+    generator::Generator,
+    history::{Fault, Outcome},
     runner::{
         Clients, Phase, RunError,
         check::facts::Progress,
@@ -23,8 +25,9 @@ use crate::{
             clients::told,
         },
     },
-    verdict::{Gap, GapKind},
+    verdict::{Gap, GapKind, Topic, Weight},
 };
+use retry::requests::is_open_change;
 use service::{NotServed, await_service};
 use std::time::Duration;
 
@@ -35,8 +38,9 @@ impl TestRun<'_> {
         worked: Worked,
         progress: &mut Progress,
     ) -> Result<(), RunError> {
-        let Worked { generator, next_process, core, healing } = worked;
-        let core = &self.core(core);
+        let Worked { mut generator, next_process, core, healing } = worked;
+        let core = &self.core(core.unwrap_or_else(|| self.certain_members(progress)));
+        let last_heal = self.last_heal(&progress.faults);
         let served = self.await_core(core).await;
         let mut failures = Vec::from_iter(served.clone().err().map(|error| error.sentence));
         tokio::select! {
@@ -45,13 +49,19 @@ impl TestRun<'_> {
             missing = comeback::await_nodes(self.cluster, &core.names, healing) => failures.extend(missing),
         }
         let answers = served.as_ref().err().is_none_or(|error| error.outcome == Some(Outcome::Ok));
-        let ending = Ending { clients, generator, next_process, core, has_recovered: failures.is_empty(), answers };
+        let ending = Ending {
+            clients,
+            generator: &mut *generator,
+            next_process,
+            core,
+            has_recovered: failures.is_empty(),
+            answers,
+            is_healed: last_heal.is_some(),
+        };
         let unfinished = self.actors.finish(ending).await?;
         failures.extend(unfinished.failures);
         progress.gaps.extend(unfinished.gaps);
-        if failures.is_empty() {
-            failures = comeback::late_failures(self.cluster, &core.names, healing);
-        }
+        progress.retries = unfinished.retries;
         let is_healed = progress.faults.iter().all(|fault| fault.started.is_none() || fault.healed.is_some());
         if failures.is_empty() {
             tokio::select! {
@@ -71,6 +81,13 @@ impl TestRun<'_> {
             failures.extend(comparison.failure);
         }
         progress.own_check = self.own_check(clients, served.is_ok() && failures.is_empty()).await?;
+        if failures.is_empty() {
+            tokio::select! {
+                biased;
+                () = told(&self.interrupt) => {}
+                retried = Box::pin(self.retry(clients, generator, progress)) => retried?,
+            }
+        }
         progress.aftermath = Some(self.aftermath(core, served.as_ref().ok()));
         let compares_nodes = self.workload.checkers().iter().any(|checker| checker.rounds() == Rounds::UntilNodesAgree);
         if !self.test.demands_service() && !compares_nodes {
@@ -81,8 +98,40 @@ impl TestRun<'_> {
         Ok(())
     }
 
-    fn core(&self, chosen: Option<Vec<String>>) -> Core {
-        let names = chosen.unwrap_or_else(|| self.cluster.nodes().to_vec());
+    /// Repeats the operations and the requests that have stopped working. They change the data, so they follow all checks.
+    async fn retry(
+        &self,
+        clients: &Clients,
+        generator: Box<dyn Generator>,
+        progress: &mut Progress,
+    ) -> Result<(), RunError> {
+        if self.test.has_probes() && self.test.demands_service() {
+            progress.retries.extend(self.retry_operations(clients, generator, self.last_heal(&progress.faults)).await?);
+        }
+        progress.retries.extend(self.retry_requests(&progress.faults, clients.clock).await);
+        Ok(())
+    }
+
+    /// Returns the time since which none of these faults is in force, unless one is not shown to be undone.
+    fn last_heal<'f>(&self, faults: impl IntoIterator<Item = &'f Fault>) -> Option<u64> {
+        if self.cluster.nodes().iter().any(|node| self.cluster.has_damaged_data(node)) {
+            return None;
+        }
+        let mut begun = faults.into_iter().filter(|fault| fault.started.is_some());
+        begun.try_fold(0, |last, fault| Some(fault.healed?.max(last)))
+    }
+
+    /// Returns all nodes but those that Whitewater may have removed. Such a node rightly refuses clients.
+    fn certain_members(&self, progress: &mut Progress) -> Vec<String> {
+        let mut nodes = self.cluster.nodes().to_vec();
+        for change in progress.faults.iter().filter(|fault| is_open_change(fault)) {
+            nodes.retain(|node| !change.nodes.contains(node));
+            progress.gaps.push(Gap { weight: Weight::ProvesNothing, ..Gap::skipped(Topic::UnknownMembers, "") });
+        }
+        nodes
+    }
+
+    fn core(&self, names: Vec<String>) -> Core {
         let mut nodes = self.nodes.to_vec();
         nodes.sort_by_key(|node| !names.contains(&node.name));
         let homes = nodes.iter().filter(|node| names.contains(&node.name)).count();

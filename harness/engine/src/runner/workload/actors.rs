@@ -12,7 +12,7 @@ use crate::{
     runner::{Clients, RunError, watch::Watchers},
     store::RunDir,
     test::Test,
-    verdict::{End, Gap, Judged, Trouble},
+    verdict::{End, Gap, Judged, Retry, Trouble},
 };
 use std::{collections::BTreeMap, convert::Infallible, future::pending, io, sync::Arc};
 use tokio::sync::watch::Receiver;
@@ -47,7 +47,14 @@ pub(crate) trait ActorKind: Sync {
     }
 
     /// Takes back the evidence of faults that no actor can have felt.
-    fn discount_faults(&self, _faults: &mut [Fault], _operations: &[Operation], _has_server: bool) {}
+    fn discount_faults(
+        &self,
+        _faults: &mut [Fault],
+        _operations: &[Operation],
+        _ends: &CommandEnds,
+        _has_server: bool,
+    ) {
+    }
 
     /// Returns the actors that have failed by themselves, if that is a violation.
     fn failures(&self, _record: &Record, _ends: &CommandEnds) -> Option<Judged> {
@@ -127,13 +134,15 @@ pub(crate) struct Work<'a> {
 /// The input of [`Actors::finish`].
 pub(crate) struct Ending<'a> {
     pub clients: &'a Clients,
-    pub generator: Box<dyn Generator>,
+    pub generator: &'a mut dyn Generator,
     pub next_process: ProcessId,
     pub core: &'a Core,
     /// Whether the core has served again, and each of its nodes is ready.
     pub has_recovered: bool,
     /// Whether the core answers, even if it drops writes.
     pub answers: bool,
+    /// Whether each fault is shown to be undone.
+    pub is_healed: bool,
 }
 
 /// The nodes that must serve after the faults have been healed.
@@ -151,4 +160,5 @@ pub(crate) struct Unfinished {
     /// Sentences about those that fail the recovery limit.
     pub failures: Vec<String>,
     pub gaps: Vec<Gap>,
+    pub retries: Vec<Retry>,
 }

@@ -76,7 +76,9 @@ impl Actors for ClientActors<'_> {
 
     fn work<'a>(&'a self, work: Work<'a>) -> BoxFuture<'a, io::Result<(Box<dyn Generator>, ProcessId)>> {
         let first = mem::take(&mut *lock(&self.first));
-        Box::pin(work.clients.run_with(first, work.generator, &self.setting.cluster.activity, 0, work.stop))
+        let cluster = self.setting.cluster;
+        cluster.activity.end_of_setup.get_or_init(|| cluster.now());
+        Box::pin(work.clients.run_with(first, work.generator, &cluster.activity, 0, work.end, work.stop))
     }
 
     fn finish<'a>(&'a self, ending: Ending<'a>) -> BoxFuture<'a, Result<Unfinished, RunError>> {
@@ -104,7 +106,7 @@ impl ClientActors<'_> {
     /// Runs the final reads with new processes. They show whether operations with an unknown outcome took effect.
     async fn read_finally(&self, ending: Ending<'_>) -> Result<Unfinished, RunError> {
         let Setting { cluster, run, watchers, interrupt, .. } = self.setting;
-        let Ending { clients, mut generator, next_process, core, .. } = ending;
+        let Ending { clients, generator, next_process, core, .. } = ending;
         let reads = generator.final_operations(clients.clock.now());
         if !reads.is_empty() {
             watchers.phase(Phase::FinalReads);
@@ -122,6 +124,10 @@ impl ClientActors<'_> {
         let read = comeback::read_finally(cluster, &clients, &leaders, (&reads, next_process), interrupt).await;
         let shortfalls = read.map_err(|error| RunError::of_clients(run, error))?;
         let remark = |sentence| Gap::remark(GapKind::Operations, sentence, false);
-        Ok(Unfinished { failures: shortfalls.failures, gaps: shortfalls.remarks.into_iter().map(remark).collect() })
+        Ok(Unfinished {
+            failures: shortfalls.failures,
+            gaps: shortfalls.remarks.into_iter().map(remark).collect(),
+            retries: Vec::new(),
+        })
     }
 }

@@ -129,16 +129,17 @@ impl Clients {
         stop: &watch::Receiver<bool>,
     ) -> io::Result<(Box<dyn Generator>, ProcessId)> {
         let clients = (first..first + self.concurrency).map(|process| self.client(process)).collect();
-        self.run_with(clients, generator, &Activity::default(), first, stop).await
+        self.run_with(clients, generator, &Activity::default(), first, u64::MAX, stop).await
     }
 
-    /// Runs processes as [`Clients::run`] does, given the clients of the first ones.
+    /// Runs processes as [`Clients::run`] does, given the clients of the first ones. No operation begins at `end` or later.
     pub(crate) async fn run_with(
         self: &Arc<Self>,
         clients: Vec<Box<dyn Client>>,
         generator: Box<dyn Generator>,
         activity: &Activity,
         first: ProcessId,
+        end: u64,
         stop: &watch::Receiver<bool>,
     ) -> io::Result<(Box<dyn Generator>, ProcessId)> {
         let shift = Arc::new(PhaseContext {
@@ -146,6 +147,7 @@ impl Clients {
             turn: tokio::sync::Mutex::new(()),
             extra: Arc::clone(&activity.extra_operations),
             restarts: Arc::clone(&activity.restarts),
+            end,
             stop: stop.clone(),
             last_retry: Mutex::new(Instant::now()),
             servers: Mutex::default(),
@@ -329,17 +331,18 @@ impl Clients {
     /// stop.
     async fn begin(&self, shift: &PhaseContext, process: ProcessId) -> io::Result<Option<Invocation>> {
         loop {
-            if *shift.stop.borrow() {
+            let now = self.clock.now();
+            if *shift.stop.borrow() || now >= shift.end {
                 return Ok(None);
             }
-            let next = shift.generator().next(self.clock.now(), process);
+            let next = shift.generator().next(now, process);
             match next {
                 Next::Invoke(invocation) => {
                     self.invoke(process, &invocation)?;
                     return Ok(Some(invocation));
                 }
                 Next::Wait(until) => tokio::select! {
-                    () = sleep_until(self.clock.instant(until).into()) => {}
+                    () = sleep_until(self.clock.instant(until.min(shift.end)).into()) => {}
                     () = shift.extra.take() => shift.generator().hurry(),
                     () = told(&shift.stop) => {}
                 },
@@ -355,6 +358,7 @@ struct PhaseContext {
     turn: tokio::sync::Mutex<()>,
     extra: Arc<ExtraOperations>,
     restarts: Arc<Restarts>,
+    end: u64,
     stop: watch::Receiver<bool>,
     /// The end of the last short pause after a refusal.
     last_retry: Mutex<Instant>,

@@ -17,7 +17,7 @@ use super::{
     test_run::{INTERRUPTED_RECOVERY_MAX, TestRun},
 };
 use crate::{
-    generator::{Generator, Idle, Stagger, TimeLimit},
+    generator::{Generator, Idle, Stagger},
     history::ProcessId,
     nemesis::{self, Cue, PacedRun, PlannedFault},
     runner::{
@@ -98,7 +98,6 @@ impl TestRun<'_> {
         } else if let Some(rate) = self.kind.rate(self.test) {
             generator = Box::new(Stagger::new(generator, rate, self.test.seed));
         }
-        let generator = Box::new(TimeLimit::new(generator, limit));
 
         let (stop, stopped) = flag::channel(false);
         let (end_early, ended_early) = flag::channel(false);

@@ -2,7 +2,7 @@
 //! this notation is a file format and must not change. It uses no sentence of a violation.
 
 use super::{Identity, needs_place, says};
-use crate::{checker::objects::WrongAnswer, mask::masked};
+use crate::{checker::objects::WrongAnswer, mask::masked, symptom::RECOVERY};
 use nix::sys::signal::Signal;
 use std::fmt;
 
@@ -82,6 +82,7 @@ impl fmt::Display for Identity {
             Identity::BrokenRaft => f.write_str("broken rules of Raft"),
             Identity::Elections => f.write_str("too many elections"),
             Identity::Outage => f.write_str("outage"),
+            Identity::Property { checker, property } if checker == RECOVERY => write!(f, "no recovery ({property})"),
             Identity::Property { checker, property } => write!(f, "violation ({checker}: {property})"),
         }
     }

@@ -42,8 +42,8 @@ impl ActorKind for Commands {
         !CommandKind::is(function, &[CommandKind::First])
     }
 
-    fn discount_faults(&self, faults: &mut [Fault], operations: &[Operation], has_server: bool) {
-        evidence::discount_idle_faults(faults, operations, has_server);
+    fn discount_faults(&self, faults: &mut [Fault], operations: &[Operation], ends: &CommandEnds, has_server: bool) {
+        evidence::discount_idle_faults(faults, operations, ends, has_server);
     }
 
     fn failures(&self, record: &Record, ends: &CommandEnds) -> Option<Judged> {
@@ -82,19 +82,22 @@ impl Actors for CommandRunner<'_> {
     }
 
     fn finish<'a>(&'a self, ending: Ending<'a>) -> BoxFuture<'a, Result<Unfinished, RunError>> {
-        let Ending { clients, next_process, core, has_recovered, .. } = ending;
+        let Ending { clients, next_process, core, has_recovered, is_healed, .. } = ending;
         Box::pin(async move {
             if !has_recovered || *self.interrupt.borrow() {
                 return Ok(Unfinished::default());
             }
-            let (mut process, last) = (next_process, self.last_commands());
+            let mut process = next_process;
+            // The last checks may rely on being the last commands.
+            let retries = self.retry(clients, &mut process, is_healed).await.map_err(|error| self.run_error(error))?;
+            let last = self.last_commands();
             self.run_each(&last, clients, &mut process, &core.names).await.map_err(|error| self.run_error(error))?;
             let failures = exits::hangs(&lock(&self.state).ends);
             let gaps = Vec::from_iter(self.await_children().await);
             if let Some(walk) = self.cluster.test().walk.as_ref().filter(|_| failures.is_empty()) {
                 self.walk(walk, clients, &mut process).await.map_err(|error| self.run_error(error))?;
             }
-            Ok(Unfinished { failures, gaps })
+            Ok(Unfinished { failures, gaps, retries })
         })
     }
 

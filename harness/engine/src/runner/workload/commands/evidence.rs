@@ -4,11 +4,12 @@ use crate::{
     checker::{Situation, SituationKind},
     history::{Effect, Fault, Operation, Outcome},
     nemesis::FaultKind,
+    runner::workload::actors::CommandEnds,
     test::{CommandKind, Commands},
 };
 
 /// Takes back the evidence of faults that no command can have felt.
-pub fn discount_idle_faults(faults: &mut [Fault], operations: &[Operation], has_server: bool) {
+pub fn discount_idle_faults(faults: &mut [Fault], operations: &[Operation], ends: &CommandEnds, has_server: bool) {
     for fault in faults.iter_mut().filter(|fault| fault.evidence.effect == Effect::Installed) {
         let (from, to) = (fault.started.unwrap_or_default(), fault.healed.unwrap_or(u64::MAX));
         let is_setup = |it: &Operation| it.outcome == Outcome::Ok && CommandKind::is(&it.f, &[CommandKind::First]);
@@ -17,7 +18,7 @@ pub fn discount_idle_faults(faults: &mut [Fault], operations: &[Operation], has_
         let lasts = has_server || FaultKind::of(fault).is_some_and(|kind| kind.traits.loses_unsynced);
         let note = if !lasts && !later.clone().any(|it| it.call_time <= to) {
             "no command ran at that time"
-        } else if !later.any(|it| it.outcome != Outcome::Info) {
+        } else if !later.any(|it| it.outcome != Outcome::Info || has_expected_error(it, ends)) {
             "no command ended by itself after it"
         } else {
             continue;
@@ -25,6 +26,10 @@ pub fn discount_idle_faults(faults: &mut [Fault], operations: &[Operation], has_
         fault.evidence.effect = Effect::Indeterminate;
         fault.evidence.note = format!("{note}; {}", fault.evidence.note);
     }
+}
+
+pub fn has_expected_error(command: &Operation, ends: &CommandEnds) -> bool {
+    ends.get(&command.call).is_some_and(|end| end.facts.is_expected())
 }
 
 pub fn situations(commands: &Commands, operations: &[Operation]) -> Vec<Situation> {

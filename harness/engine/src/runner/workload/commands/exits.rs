@@ -1,5 +1,6 @@
 //! The checker of commands: none may fail by itself, and those that check have to run.
 
+use super::evidence::has_expected_error;
 use crate::{
     checker::{CheckResult, Record, Remark, Violation, Witness},
     crash,
@@ -54,7 +55,10 @@ pub fn failures(record: &Record, ends: &CommandEnds) -> Judged {
     let (ok, cut) = (count(Outcome::Ok), count(Outcome::Info));
     let valid = || summary_of_commands(ok);
     let judged = Judged::of(found, [("ok", ok), ("failed", count(Outcome::Fail)), ("stopped", cut)], valid);
-    Judged { result: judged.result.not_judged_unless(ok > 0, &valid()), ..judged }
+    Judged {
+        result: judged.result.not_judged_unless(ok > 0 || ends.values().any(|end| end.facts.is_expected()), &valid()),
+        ..judged
+    }
 }
 
 fn with_outcome(record: &Record, outcome: Outcome) -> impl Iterator<Item = &Operation> {
@@ -126,7 +130,11 @@ pub fn gaps(commands: &Commands, record: &Record, ends: &CommandEnds) -> Vec<Gap
     let has = |name: &str, outcome| with_outcome(record, outcome).any(|it| *it.f == *name);
     // A check that fails has done its work. A driver that fails may have written nothing.
     let has_worked = |name: &&str| {
-        has(name, Outcome::Ok) || has(name, Outcome::Fail) && !CommandKind::is(name, CommandKind::DRIVERS)
+        // Some tests of such a command may have passed. `Suites` knows that.
+        let has_run_through = record.operations.iter().any(|it| *it.f == **name && has_expected_error(it, ends));
+        has(name, Outcome::Ok)
+            || has_run_through
+            || has(name, Outcome::Fail) && !CommandKind::is(name, CommandKind::DRIVERS)
     };
     let mut gaps = Vec::new();
     // Such a fault may hit the first driver, and the checks then judge what that one has left.

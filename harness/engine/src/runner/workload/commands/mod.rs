@@ -12,6 +12,7 @@ mod junit;
 mod place;
 mod process;
 mod quiet;
+mod retry;
 mod suite;
 mod walk;
 
@@ -48,7 +49,10 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     fs, io,
     path::PathBuf,
-    sync::{Mutex, atomic::Ordering::Relaxed},
+    sync::{
+        Mutex,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
     time::Duration,
 };
 use tokio::{
@@ -73,6 +77,8 @@ struct CommandRunner<'a> {
     notes: PathBuf,
     /// The place of each command, by its name.
     places: BTreeMap<String, Place>,
+    /// Whether the commands that start now still have to recover from the faults, however long ago those were.
+    is_retrying: AtomicBool,
     state: Mutex<State>,
 }
 
@@ -89,6 +95,7 @@ struct State {
     succeeded: BTreeSet<String>,
     /// Those that have done so while no fault was in force. An endless driver may end only because of an error.
     succeeded_calmly: BTreeSet<String>,
+    failing: retry::Failing,
     suites: suite::Suites,
     has_driven: bool,
     /// Whether a disk has a crash state of a walk.
@@ -120,6 +127,7 @@ impl<'a> CommandRunner<'a> {
             folder,
             notes,
             places,
+            is_retrying: AtomicBool::new(false),
             state: Mutex::default(),
         })
     }
@@ -134,7 +142,9 @@ impl<'a> CommandRunner<'a> {
         let Finished { pid, completion, failure, is_unfinished } = finished;
         clients.counts.add(completion.outcome);
         let mut state = lock(&self.state);
-        state.has_driven |= completion.outcome == Outcome::Ok && CommandKind::is(name, CommandKind::DRIVERS);
+        let has_run_through =
+            completion.outcome == Outcome::Ok || failure.as_ref().is_some_and(|(_, facts)| facts.is_expected());
+        state.has_driven |= has_run_through && CommandKind::is(name, CommandKind::DRIVERS);
         if completion.outcome == Outcome::Ok {
             state.succeeded.insert(name.to_owned());
             state.succeeded_calmly.extend((*self.cluster.activity.faults.borrow() == 0).then(|| name.to_owned()));
@@ -182,6 +192,8 @@ impl<'a> CommandRunner<'a> {
             let first = self.unfinished_first();
             if first.is_some() {
                 due = first.filter(|_| running.is_empty()).map(Into::into);
+            } else {
+                self.cluster.activity.end_of_setup.get_or_init(|| self.cluster.now());
             }
             match idle
                 .last()

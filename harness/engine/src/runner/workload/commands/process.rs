@@ -200,8 +200,8 @@ impl Started<'_> {
             &output.text[output.text.floor_char_boundary(output.text.len().saturating_sub(OUTPUT_BYTES as usize))..];
         let mut finished = self.finished(status, cut.filter(|_| is_killed(status)), text, output.last_words.clone());
         self.judge_tests(&mut finished, status, &output);
-        let success = if status.success() { "ok" } else { "only expected errors" };
-        self.keep_output(text, finished.completion.outcome, finished.completion.error.as_deref().unwrap_or(success))?;
+        self.note_result(&finished, &output.last_words);
+        self.keep_output(text, finished.completion.outcome, finished.completion.error.as_deref().unwrap_or("ok"))?;
         match self.group.exists() {
             true => lock(&self.runner.state).left_behind.push(self.group),
             false => self.assertions.iter().for_each(|file| file.retire_after(status)),

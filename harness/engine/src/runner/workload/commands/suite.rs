@@ -1,7 +1,7 @@
 //! Judges the tests that a command reports, and the errors that are expected under faults.
 
 use super::{
-    console,
+    State, console,
     ending::Finished,
     errors::{self, Error, Judgement},
     junit::{self, Results, TestCase},
@@ -18,7 +18,7 @@ use crate::{
 use std::{
     collections::{BTreeMap, BTreeSet},
     process::ExitStatus,
-    time::Duration,
+    sync::atomic::Ordering::Relaxed,
 };
 
 /// The number of tests that a remark names, and of lines that are kept of the text of a failure.
@@ -34,7 +34,7 @@ const RUNNER_CODES: [i32; 5] = [1, 2, 8, 100, 101];
 pub(super) struct Suites {
     /// Whether each test has passed at least once.
     tests: BTreeMap<String, bool>,
-    /// The same for each command that counts as a success.
+    /// The same for each command that has had no unexpected error.
     commands: BTreeMap<String, bool>,
     /// The first reason why the results of each command could not be judged.
     undecided: BTreeMap<String, String>,
@@ -84,6 +84,16 @@ fn never_passed(all: &BTreeMap<String, bool>) -> Vec<&str> {
     all.iter().filter(|(_, has_passed)| !**has_passed).map(|(name, _)| name.as_str()).collect()
 }
 
+/// Returns why a test has not passed. A suite may skip the tests whose server is down.
+fn error_of(test: &TestCase, all: &[TestCase]) -> Option<String> {
+    match errors::judge(test, all, |_| false) {
+        _ if test.has_passed() => None,
+        Judgement::Unexpected(error, _) | Judgement::Unclear(error) => Some(error),
+        Judgement::Expected if test.is_skipped => Some("it was skipped".to_owned()),
+        Judgement::Expected => Some("one of its subtests failed".to_owned()),
+    }
+}
+
 fn runs_under_faults(name: &str) -> bool {
     CommandKind::is(name, CommandKind::DRIVERS) || CommandKind::is(name, &[CommandKind::Anytime])
 }
@@ -118,14 +128,23 @@ impl Started<'_> {
         }
         finished.fail_for(findings.unexpected);
         let tests = results.tests;
-        let suites = &mut lock(&self.runner.state).suites;
+        if finished.completion.outcome == Outcome::Ok && tests.iter().any(TestCase::has_failed) {
+            // The script has hidden the exit code of its runner.
+            finished.failure = Some(("a test failed".to_owned(), EndFacts::new(Manner::Exit, [])));
+            finished.excuse();
+        }
+        let State { suites, failing, .. } = &mut *lock(&self.runner.state);
         if let Some(doubt) = findings.doubt {
             suites.undecided.entry(self.name.clone()).or_insert(doubt);
         }
         for test in &tests {
-            *suites.tests.entry(test.name.clone()).or_default() |= test.has_passed();
+            let has_ever_passed = suites.tests.entry(test.name.clone()).or_default();
+            *has_ever_passed |= test.has_passed();
+            if *has_ever_passed && !test.is_todo {
+                failing.note(self, Some(&test.name), error_of(test, &tests));
+            }
         }
-        if finished.completion.outcome == Outcome::Ok {
+        if finished.completion.outcome != Outcome::Fail {
             let has_passed = if tests.is_empty() { !has_failed } else { tests.iter().any(TestCase::has_passed) };
             *suites.commands.entry(self.name.clone()).or_default() |= has_passed;
         }
@@ -228,9 +247,8 @@ impl Started<'_> {
     /// An error has no time. So it is expected if its command ran during a fault, or before the system had to recover from one.
     fn may_have_errors(&self) -> bool {
         let cluster = self.runner.cluster;
-        let recovery = Duration::from_millis(cluster.test().recovery_ms);
         runs_under_faults(&self.name)
-            && cluster.activity.calm_before(self.begun).is_some_and(|calm| calm <= recovery)
+            && (cluster.may_feel_fault(self.begun) || self.runner.is_retrying.load(Relaxed))
             && !cluster.system().spec().expected_errors.is_empty()
     }
 }
@@ -257,11 +275,11 @@ impl Finished {
     }
 
     fn excuse(&mut self) {
-        let Some((_, facts)) = &mut self.failure else { return };
+        let Some((status, facts)) = &mut self.failure else { return };
         facts.conditions.insert(Rule::Expected);
         if facts.excuse().is_some() {
-            self.completion =
-                Completion { outcome: Outcome::Ok, value: serde_json::Value::Null, error: None, found: None };
+            let error = Some(format!("it ended {} ({status})", Rule::Expected.condition()));
+            self.completion = Completion { outcome: Outcome::Info, value: serde_json::Value::Null, error, found: None };
         }
     }
 }

@@ -1,0 +1,43 @@
+//! What has worked must work again: whatever has failed at its last try is repeated after the faults. `operations` does that for
+//! clients, `requests` for actions and changes of the members, and `workload/commands/retry` for drivers.
+
+mod operations;
+pub(super) mod requests;
+
+use crate::test::Test;
+use std::time::{Duration, Instant};
+use tokio::time::sleep;
+
+/// A control run tries so often, because one success may rightly be the last.
+pub(crate) const CONTROL_SUCCESSES: usize = 2;
+/// One try may outlast the time for recovery, and may only have made a program notice its broken connection.
+const TRIES_MIN: u32 = 3;
+/// The pause between two tries is this part of the time for recovery.
+const PAUSE_PARTS: u32 = 50;
+
+/// Spreads tries over the time for recovery.
+pub(crate) struct Tries {
+    recovery: Duration,
+    begun: Instant,
+    count: u32,
+    was_late: bool,
+}
+
+impl Tries {
+    pub fn new(test: &Test) -> Tries {
+        Tries { recovery: Duration::from_millis(test.recovery_ms), begun: Instant::now(), count: 0, was_late: false }
+    }
+
+    /// Waits until the next try, and returns whether there is one. The last one begins after the time for recovery.
+    pub async fn next(&mut self) -> bool {
+        if self.was_late && self.count >= TRIES_MIN {
+            return false;
+        }
+        if self.count > 0 {
+            sleep(self.recovery / PAUSE_PARTS).await;
+        }
+        self.count += 1;
+        self.was_late = self.begun.elapsed() >= self.recovery;
+        true
+    }
+}

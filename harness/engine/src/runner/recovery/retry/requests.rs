@@ -1,0 +1,144 @@
+//! Repeats the actions and the changes of members whose last try has failed. The nemesis carries them out, as in the workload.
+
+use super::{CONTROL_SUCCESSES, Tries};
+use crate::{
+    history::{Effect, Fault, Processes},
+    nemesis::{self, ACTION, Aim, Aims, Family, FaultKind, Need, PlannedFault, Sink},
+    runner::{Clock, test_run::TestRun},
+    seed,
+    test::Ability,
+    verdict::{Retry, RetryOutcome},
+};
+use std::collections::BTreeMap;
+
+/// The planned length of a request, in ns. A request that no other fault hinders may take longer.
+const LENGTH_NS: u64 = 200_000_000;
+
+/// Returns whether a fault is a change of the members that has begun, and was not undone.
+pub(crate) fn is_open_change(fault: &Fault) -> bool {
+    fault.processes() == Processes::Replaced && fault.started.is_some() && fault.healed.is_none()
+}
+
+fn has_worked(fault: &Fault) -> bool {
+    fault.evidence.effect == Effect::Installed && fault.healed.is_some()
+}
+
+fn action_of(fault: &Fault) -> Option<&str> {
+    fault.parameters.get(ACTION.name)?.as_str()
+}
+
+/// Returns the last fault of each kind of request if it has failed, and whether an earlier one has worked. All changes of
+/// the members are one kind, because each adds a node and removes one.
+fn last_failures(faults: &[Fault]) -> Vec<(&Fault, bool)> {
+    let mut last = BTreeMap::new();
+    let mut begun = Vec::from_iter(faults.iter().filter(|fault| fault.started.is_some()));
+    begun.sort_by_key(|fault| fault.started);
+    for fault in begun {
+        if let Some(need @ (Need::Members | Need::Transfer | Need::Actions)) = FaultKind::of(fault).map(|it| it.needs) {
+            let entry = last.entry((need as u8, action_of(fault))).or_insert((fault, false));
+            *entry = (fault, entry.1 || has_worked(fault));
+        }
+    }
+    last.into_values().filter(|(fault, _)| !has_worked(fault)).collect()
+}
+
+impl TestRun<'_> {
+    pub(crate) async fn retry_requests(&self, faults: &[Fault], clock: Clock) -> Vec<Retry> {
+        let is_healed = self.last_heal(faults).is_some();
+        if !self.test.abilities_to_repeat.is_empty() {
+            return self.repeat_requests(is_healed, clock).await;
+        }
+        let are_others_healed = self.last_heal(faults.iter().filter(|fault| !is_open_change(fault))).is_some();
+        let mut retries = Vec::new();
+        for (fault, has_worked_before) in last_failures(faults) {
+            let action = action_of(fault).map(str::to_owned);
+            // An action may work only once, and a system file may describe a change wrongly.
+            let is_repeatable = action.is_none() && (has_worked_before || self.test.system_file.is_none());
+            let ability = Ability::Request { nemesis: fault.nemesis.clone(), kind: fault.kind.clone(), action };
+            let mut retry = Retry { ability, outcome: RetryOutcome::NotHealed, error: fault.evidence.note.clone() };
+            if is_open_change(fault) && self.test.leave_broken {
+                continue;
+            } else if is_open_change(fault) && are_others_healed {
+                // The nemesis has repeated it for longer than the time for recovery, and without any other fault.
+                retry.outcome = RetryOutcome::Failed;
+            } else if !has_worked_before {
+                continue;
+            } else if is_healed {
+                self.watchers.warn(format!("{} failed at its last try, so it is repeated at the end", retry.ability));
+                self.request_until_success(&mut retry, clock).await;
+            }
+            if retry.outcome == RetryOutcome::Failed && !is_repeatable {
+                retry.outcome = RetryOutcome::Suspect;
+            }
+            retries.push(retry);
+        }
+        retries
+    }
+
+    /// Makes the requests about which a control run has to decide.
+    async fn repeat_requests(&self, is_healed: bool, clock: Clock) -> Vec<Retry> {
+        let mut retries = Vec::new();
+        for ability in self.test.abilities_to_repeat.iter().filter(|it| matches!(it, Ability::Request { .. })) {
+            let outcome = if is_healed { RetryOutcome::Worked } else { RetryOutcome::NotHealed };
+            let mut retry = Retry { ability: ability.clone(), outcome, error: String::new() };
+            for _ in 0..CONTROL_SUCCESSES {
+                if retry.outcome == RetryOutcome::Worked {
+                    self.request_until_success(&mut retry, clock).await;
+                }
+            }
+            retries.push(retry);
+        }
+        retries
+    }
+
+    async fn request_until_success(&self, retry: &mut Retry, clock: Clock) {
+        retry.outcome = RetryOutcome::NotTried;
+        let mut tries = Tries::new(self.test);
+        while tries.next().await
+            && let Some(planned) = self.plan_request(&retry.ability, tries.count, clock.now())
+        {
+            let faults =
+                nemesis::run(vec![planned], self.cluster, clock.instant(0), self.interrupt.clone(), &Unrecorded).await;
+            let Some(fault) = faults.iter().find(|fault| fault.started.is_some()) else { continue };
+            if has_worked(fault) {
+                retry.outcome = RetryOutcome::Worked;
+                return;
+            }
+            retry.outcome = RetryOutcome::Failed;
+            retry.error.clone_from(&fault.evidence.note);
+            if is_open_change(fault) {
+                return;
+            }
+        }
+    }
+
+    /// Each try draws its node anew, because only some nodes may take the request.
+    fn plan_request(&self, ability: &Ability, number: u32, start_ns: u64) -> Option<PlannedFault> {
+        let Ability::Request { nemesis, kind, action } = ability else { return None };
+        let kind = Family::find(nemesis)?.kinds.iter().find(|it| it.name == kind)?;
+        let aim = match (action, kind.aims) {
+            (None, Aims::Nodes([target, ..])) => Aim::Nodes(*target),
+            // An action has a target of its own.
+            _ => Aim::Named,
+        };
+        let random = seed::derive(self.test.seed, &format!("retry/{number}"));
+        let mut planned = PlannedFault {
+            start_ns,
+            end_ns: start_ns + LENGTH_NS,
+            ..PlannedFault::drawn(kind, aim, random, self.test)
+        };
+        if let Some(action) = action {
+            planned.parameters.set_name(ACTION.name, action);
+        }
+        Some(planned)
+    }
+}
+
+/// A replay makes these requests by itself, so they must not enter the schedule.
+struct Unrecorded;
+
+impl Sink for Unrecorded {
+    fn started(&self, _fault: &Fault) {}
+
+    fn healed(&self, _fault: &Fault) {}
+}

@@ -1,0 +1,46 @@
+//! The things that have to work again after the faults.
+
+use serde::{Deserialize, Serialize};
+use std::fmt;
+
+/// Files store the names of the variants and of their fields.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Ability {
+    /// Transactions that only read do not stand for those that write.
+    Operation { function: String, only_reads: bool },
+    /// A file of `--commands`, or a test that it reports. It has a node if it runs on one.
+    Command { name: String, test: Option<String>, node: Option<String> },
+    /// A fault that the system carries out itself: an action, or a change of the members.
+    Request { nemesis: String, kind: String, action: Option<String> },
+}
+
+impl Ability {
+    /// Returns its name in the identity of a finding. Accept files have it, so it must not change.
+    pub fn key(&self) -> String {
+        match self {
+            Ability::Operation { function: name, .. } | Ability::Command { name, .. } => name.clone(),
+            Ability::Request { nemesis, action: Some(action), .. } => format!("{nemesis} {action}"),
+            Ability::Request { nemesis, .. } => nemesis.clone(),
+        }
+    }
+}
+
+impl fmt::Display for Ability {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Ability::Operation { function, .. } => write!(f, "the operation `{function}`"),
+            Ability::Request { action: Some(action), .. } => write!(f, "the action {action}"),
+            Ability::Request { nemesis, kind, .. } => write!(f, "the change `{nemesis} {kind}`"),
+            Ability::Command { name, test, node } => {
+                if let Some(test) = test {
+                    write!(f, "the test {test} of ")?;
+                }
+                match node {
+                    Some(node) => write!(f, "{name} on {node}"),
+                    None => f.write_str(name),
+                }
+            }
+        }
+    }
+}

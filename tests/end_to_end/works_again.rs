@@ -1,0 +1,105 @@
+//! What has worked must work again after the faults: operations, drivers, their tests, actions and changes of the members.
+
+use super::{commands::machine, small_system::SmallSystem};
+
+const OPTIONS: &str = "--schedule faults.toml --time-limit 3s --recovery 4s";
+const KILL: &str = "nemesis = 'kill', nodes = ['n1'], start = '1500ms', duration = '200ms'";
+const GROW: &str = "nemesis = 'membership', kind = 'grow', target = 'one', duration = '300ms'";
+/// After its restart, the node keeps the file `broken` for as long as `pause.sh` takes.
+const NODE: &str = "
+test.rate = 5
+commands.expected = ['Refused']
+node.ready = 'log:up'
+node.command = ['sh', '-c', 'echo up; mkdir /tmp/{name} || (: >/tmp/broken; sh pause.sh; rm /tmp/broken); exec sleep 999']
+";
+
+fn broken_for(seconds: u32, more: &str, driver: &str) -> SmallSystem {
+    machine(&format!("{NODE}{more}"), &[("serial_driver_a", driver)])
+        .file("pause.sh", &format!("sleep {seconds}"))
+        .faults(&[KILL])
+}
+
+#[track_caller]
+fn assert_ends(system: &SmallSystem, options: &str, code: i32, text: &str) {
+    let said = system.simulate(&format!("{OPTIONS} --rate 10 {options}"), code);
+    assert!(said.contains(text), "no `{text}` in: {said}");
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn each_kind_of_operation_has_the_time_for_recovery() {
+    let refusing = |seconds| {
+        SmallSystem::new(&format!(
+            "store, until = on_disk(), time.time() + {seconds} * is_restarted()
+serve(lambda it: error(11, 'no index') if it['type'] == 'add' and time.time() < until else store(it))"
+        ))
+        .faults(&[KILL])
+    };
+    assert_ends(&refusing(999), "--workload set", 3, "the operation `add` did not work again");
+    assert_ends(&refusing(4), "--workload set", 0, "VALID");
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_driver_and_each_of_its_tests_have_to_pass_again() {
+    let driver = "[ ! -e /tmp/broken ] || { echo Refused; exit 1; }";
+    assert_ends(
+        &broken_for(999, "", driver),
+        "",
+        3,
+        "serial_driver_a did not work again in the time for recovery: Refused",
+    );
+    assert_ends(&broken_for(4, "", driver), "", 0, "excused, 0 unknown");
+    for result in ["<failure message='Refused'/>", "<skipped/>"] {
+        let suite = format!(
+            r#"[ -e /tmp/broken ] && result="{result}"
+echo "<testsuite><testcase name='one'/><testcase name='two'>$result</testcase></testsuite>" >"$WHITEWATER_JUNIT""#
+        );
+        assert_ends(&broken_for(999, "", &suite), "", 3, "the test two of serial_driver_a did not work again");
+        assert_ends(&broken_for(4, "", &suite), "", 0, "VALID");
+    }
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_control_run_decides_whether_an_action_can_be_repeated() {
+    let [early, late] =
+        ["500ms", "2s"].map(|at| format!("nemesis = 'action', name = 'a', start = '{at}', duration = '100ms'"));
+    let with = |seconds, action| {
+        broken_for(seconds, &format!("actions.a = ['sh', '-c', '{action}']"), "").faults(&[&early, KILL, &late])
+    };
+    assert_ends(&with(999, "[ ! -e /tmp/broken ]"), "", 3, "the action a did not work again");
+    assert_ends(&with(4, "[ ! -e /tmp/broken ]"), "", 0, "it is repeated at the end");
+    assert_ends(&with(0, "mkdir /tmp/once"), "", 0, "cannot be repeated without faults either");
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_node_has_to_join_if_one_has_before_or_does_without_faults() {
+    let [early, late] = ["200ms", "2s"].map(|at| format!("{GROW}, start = '{at}'"));
+    let with = |seconds, add| {
+        broken_for(seconds, &format!("members = {{ add = ['sh', '-c', '{add}'], remove = ['true'] }}"), "").replace(
+            "system.toml",
+            "mkdir /tmp/{name}",
+            "[ {name} != n1 ] || mkdir /tmp/n1",
+        )
+    };
+    let (unless_broken, stuck) = ("[ ! -e /tmp/broken ]", "the change `membership grow` did not work again");
+    assert_ends(&with(999, unless_broken).faults(&[&early, KILL, &late]), "", 3, stuck);
+    assert_ends(&with(999, unless_broken).faults(&[KILL, &late]), "", 3, stuck);
+    assert_ends(&with(15, unless_broken).faults(&[&early, KILL, &late]), "", 0, "VALID");
+    assert_ends(&with(0, "false").faults(&[KILL, &late]), "", 4, "was not undone");
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_partition_leaves_a_joining_node_on_its_larger_side() {
+    let cut = "nemesis = 'partition', nodes = ['n1'], start = '300ms', duration = '1s'";
+    let system = SmallSystem::new("").faults(&[&format!("{GROW}, start = '200ms'"), cut]);
+    system.run(&format!("test {OPTIONS} --nodes 3 --rate 10 --deterministic --seed 1"), 0);
+    let results = system.results();
+    let links = results["faults"][1]["links_cut"].as_array().expect("links");
+    let mut peers = Vec::from_iter(links.iter().filter(|link| link["to"] == "n4").map(|link| &link["from"]));
+    peers.extend(links.iter().filter(|link| link["from"] == "n4").map(|link| &link["to"]));
+    assert_eq!(peers, ["n1", "n1"]);
+}
