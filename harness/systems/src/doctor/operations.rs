@@ -176,18 +176,18 @@ impl Try {
         self.operation.value["wait_ms"].is_u64()
     }
 
-    /// `kept` is the value of [`KEPT`]. An operation that waits does so for longer than its earlier tries have `waited`.
+    /// `kept` is the value of [`KEPT`]. An operation that waits does so for at least `least_wait`.
     pub async fn with(
         &self,
         client: &mut dyn Client,
         limit: Duration,
-        waited: Duration,
+        least_wait: Duration,
         kept: &mut Value,
     ) -> Result<(), Miss> {
         let mut operation = Invocation { value: with_kept(&self.operation.value, kept), ..self.operation.clone() };
         let mut wait = Duration::ZERO;
-        if let Some(least_ms) = operation.value["wait_ms"].as_u64() {
-            wait = Duration::from_millis(least_ms).max(2 * waited);
+        if let Some(own_ms) = operation.value["wait_ms"].as_u64() {
+            wait = Duration::from_millis(own_ms).max(least_wait);
             operation.value["wait_ms"] = json!(wait.as_millis() as u64);
         }
         let answer = client.call(&operation, limit + wait).await;

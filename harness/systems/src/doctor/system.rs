@@ -206,7 +206,8 @@ impl Subject<'_> {
                 current.prepare().await;
                 // The first operation on a key may have to create a table or a queue.
                 let (start, limit) = (Instant::now(), self.timeout().max(self.cluster.profile().fail_over));
-                let Err(miss) = one.with(&mut *current, limit, begun.elapsed(), &mut kept).await else {
+                let wait = (2 * begun.elapsed()).min(patience.saturating_sub(begun.elapsed()));
+                let Err(miss) = one.with(&mut *current, limit, wait, &mut kept).await else {
                     break times.push(format!("{} {}", one.operation.f, since(start)));
                 };
                 if !miss.is_harmless || process - first >= homes as u64 && begun.elapsed() > patience {
