@@ -64,7 +64,7 @@ pub const ROWS: &[Row] = &[
             THROTTLES,
             SUBSCRIBES,
             (Repeats(2), VALID, "an element may come again"),
-            (Ignores("dequeue"), NOT_VALID, "the queue has to drain"),
+            (Ignores("dequeue"), MISSED_LIMIT, "the queue has to drain"),
             (Repeats(u32::MAX), MISSED_LIMIT, "the queue has to drain"),
         ],
     ),
@@ -115,7 +115,7 @@ impl Row {
         let mut cases = vec![
             (Slow, VALID, "it is correct"),
             (AlwaysAgrees, ACCUSED, "it stores nothing"),
-            (NeverComesBack, NOT_VALID, "it has to recover"),
+            (NeverComesBack, MISSED_LIMIT, "it has to recover"),
         ];
         for function in workload.functions() {
             cases.push((Ignores(function), ACCUSED, "each request has to work"));

@@ -77,11 +77,15 @@ pub(crate) async fn await_service(
             let new_client = || system.client(spec.clone(), Arc::new(StandardMapping { data, reads }));
             let (mut client, mut starting) = (new_client(), Duration::ZERO);
             let mut last = NotServed::default();
+            let mut patience = timeout;
             for attempt in 0.. {
                 let begun = Instant::now();
                 let (is_ready, took) = (client.prepare().await, begun.elapsed());
                 starting = if is_ready { starting.max(took) } else { starting };
-                let timeout = timeout.min((limit + starting).saturating_sub(start.elapsed()).max(PAUSE));
+                let left = (limit + starting).saturating_sub(start.elapsed());
+                // A request that is never answered must leave time for another one.
+                patience = if last.has_timed_out { (2 * patience).min(left / 2).max(timeout) } else { timeout };
+                let timeout = patience.min(left.max(PAUSE));
                 match serves(&mut *client, &operations(kind, attempt * concurrency + process), timeout).await {
                     Ok(()) => drop(success.send(start.elapsed().saturating_sub(starting))),
                     Err(error) => {
