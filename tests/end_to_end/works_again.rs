@@ -62,6 +62,29 @@ echo "<testsuite><testcase name='one'/><testcase name='two'>$result</testcase></
 
 #[test]
 #[ignore = "needs a sandbox"]
+fn a_retry_gets_new_data_from_the_other_drivers() {
+    let scripts = [
+        ("parallel_driver_fill", "[ -e /tmp/broken ] || : >/tmp/item"),
+        ("anytime_see", "[ ! -e /tmp/broken ] && [ -e /tmp/item ] || { rm -f /tmp/item; echo Refused; exit 1; }"),
+        ("first_fill", ": >/tmp/item"),
+    ];
+    let system = machine(NODE, &scripts).file("pause.sh", "sleep 2").faults(&[KILL]);
+    let said = system.simulate(&format!("{OPTIONS} --rate 20"), 0);
+    assert!(said.contains("excused, 0 unknown") && !said.contains("did not work"), "{said}");
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_rightly_refused_request_does_not_show_that_its_function_works() {
+    let server = "store, is_broken = on_disk(), is_restarted()
+holds = lambda it: it['type'] == 'cas' and store({**it, 'type': 'read'})['value'] == it['from']
+serve(lambda it: error(30, 'conflict') if is_broken and holds(it) else store(it))";
+    let said = SmallSystem::new(server).faults(&[KILL]).simulate(OPTIONS, 3);
+    assert!(said.contains("the operation `cas` did not work again"), "{said}");
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
 fn a_control_run_decides_whether_an_action_can_be_repeated() {
     let [early, late] =
         ["500ms", "2s"].map(|at| format!("nemesis = 'action', name = 'a', start = '{at}', duration = '100ms'"));

@@ -1,6 +1,7 @@
 //! The workload and the faults share this state. Commands pause the faults, and faults wait for a command or raise the load.
 
 use super::{Cluster, restarts::Restarts};
+use crate::client::Client;
 use std::{
     collections::BTreeMap,
     io,
@@ -40,6 +41,8 @@ pub(crate) struct Activity {
     pub later_seed: OnceLock<u64>,
     pub extra_operations: Arc<ExtraOperations>,
     pub restarts: Arc<Restarts>,
+    /// The client programs that live on after errors, by their slots, from the end of the workload until its retries.
+    pub reused_clients: std::sync::Mutex<BTreeMap<u64, Box<dyn Client>>>,
     /// The time of the last start of each node.
     pub(super) starts: std::sync::Mutex<BTreeMap<String, Instant>>,
 }

@@ -38,7 +38,7 @@ impl Retry {
             RetryOutcome::NotHealed => (Weight::Remark, "a fault was not undone"),
             RetryOutcome::NotTried => (Weight::Remark, "it was tried too seldom"),
         };
-        let sentence = format!("{} did not work at the end, and {reason}: {}", self.ability, self.error);
+        let sentence = format!("{} did not work at the end ({}), but {reason}", self.ability, self.error);
         Some(Gap::new(GapKind::Skipped { topic: Topic::NotWorkingAgain { key: self.ability.key() } }, weight, sentence))
     }
 

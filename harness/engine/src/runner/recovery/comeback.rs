@@ -24,7 +24,7 @@ use std::{
 };
 use tokio::{sync::watch, task::spawn_blocking, time::timeout};
 
-/// A supervised node has recovered when it has not failed for at least this time.
+/// The last checks begin when no supervised node has failed for this time.
 const STEADY: Duration = Duration::from_secs(5);
 /// The number of keys that a sentence lists.
 const KEYS_MAX: usize = 3;
@@ -46,7 +46,7 @@ pub(crate) async fn await_nodes(cluster: &Cluster, nodes: &[String], healing: In
     let left = (limit + 2 * cluster.start_time()).saturating_sub(healing.elapsed()).max(3 * cluster.status_timeout());
     let missing = nodes.iter().filter(|node| !cluster.has_damaged_data(node)).map(|node| async move {
         let why = match cluster.wait_answering(node, left).await {
-            Ok(_) => await_steady(cluster, node, left).await.err()?,
+            Ok(_) => await_steady(cluster, node, STEADY, left).await.err()?,
             Err(WorldError::NotAnswering { error, .. } | WorldError::NotReady { error, .. }) => error.to_string(),
             Err(_) => format!("it is {}", cluster.state(node)),
         };
@@ -56,23 +56,26 @@ pub(crate) async fn await_nodes(cluster: &Cluster, nodes: &[String], healing: In
 }
 
 /// Waits until a supervised node has stopped failing. One that gets ready between its exits would otherwise pass for recovered.
-async fn await_steady(cluster: &Cluster, node: &str, limit: Duration) -> Result<(), String> {
+async fn await_steady(cluster: &Cluster, node: &str, steady: Duration, limit: Duration) -> Result<(), String> {
     let deadline = cluster.now() + limit;
-    while let Some(last) = supervised_failures(cluster, node).pop().filter(|it| steady_at(cluster, it) > cluster.now())
-    {
+    while let Some(last) = supervised_failures(cluster, node).pop().filter(|it| it.noticed + steady > cluster.now()) {
         if last.begun > deadline {
             return Err(keeps_failing(&last));
         }
-        cluster.sleep_until(steady_at(cluster, &last)).await;
+        cluster.sleep_until(last.noticed + steady).await;
     }
     Ok(())
 }
 
-/// Returns the time until which a node has to run after this failure. A process that has met no fault may fail as late again.
-fn steady_at(cluster: &Cluster, end: &NodeEnd) -> Instant {
-    let has_met_fault = cluster.activity.calm_before(end.begun).is_some_and(|calm| calm.is_zero());
-    let life = if has_met_fault { Duration::ZERO } else { end.noticed.saturating_duration_since(end.begun) };
-    end.noticed + STEADY + 2 * life
+/// Waits until each supervised node has run for the time for recovery since its last failure, because it may fail only now and
+/// then. Returns a sentence for each that has not.
+pub(crate) async fn watch_supervised(cluster: &Cluster, nodes: &[String]) -> Vec<String> {
+    let limit = Duration::from_millis(cluster.test().recovery_ms);
+    let failing = nodes.iter().filter(|node| !cluster.has_damaged_data(node)).map(|node| async move {
+        let why = await_steady(cluster, node, limit, limit).await.err()?;
+        Some(not_back(cluster, node, &why))
+    });
+    join_all(failing).await.into_iter().flatten().collect()
 }
 
 fn supervised_failures(cluster: &Cluster, node: &str) -> Vec<NodeEnd> {

@@ -15,7 +15,6 @@ use super::{
 };
 use crate::{
     checker::{Aftermath, CheckResult, Rounds},
-    generator::Generator,
     history::{Fault, Outcome},
     runner::{
         Clients, Phase, RunError,
@@ -38,7 +37,7 @@ impl TestRun<'_> {
         worked: Worked,
         progress: &mut Progress,
     ) -> Result<(), RunError> {
-        let Worked { mut generator, next_process, core, healing } = worked;
+        let Worked { mut generator, mut next_process, core, healing } = worked;
         let core = &self.core(core.unwrap_or_else(|| self.certain_members(progress)));
         let last_heal = self.last_heal(&progress.faults);
         let served = self.await_core(core).await;
@@ -47,6 +46,11 @@ impl TestRun<'_> {
             biased;
             () = told(&self.interrupt) => {}
             missing = comeback::await_nodes(self.cluster, &core.names, healing) => failures.extend(missing),
+        }
+        if failures.is_empty() {
+            let requests = Box::pin(self.retry_requests(&progress.faults, clients.clock));
+            let retried = self.actors.retry_requests(clients, &mut next_process, requests).await;
+            progress.retries = retried.map_err(|error| self.history_error(error))?;
         }
         let answers = served.as_ref().err().is_none_or(|error| error.outcome == Some(Outcome::Ok));
         let ending = Ending {
@@ -61,7 +65,7 @@ impl TestRun<'_> {
         let unfinished = self.actors.finish(ending).await?;
         failures.extend(unfinished.failures);
         progress.gaps.extend(unfinished.gaps);
-        progress.retries = unfinished.retries;
+        progress.retries.extend(unfinished.retries);
         let is_healed = progress.faults.iter().all(|fault| fault.started.is_none() || fault.healed.is_some());
         if failures.is_empty() {
             tokio::select! {
@@ -81,11 +85,18 @@ impl TestRun<'_> {
             failures.extend(comparison.failure);
         }
         progress.own_check = self.own_check(clients, served.is_ok() && failures.is_empty()).await?;
+        if failures.is_empty() && self.kind.shows_service() {
+            tokio::select! {
+                biased;
+                () = told(&self.interrupt) => {}
+                retried = Box::pin(self.retry(clients, generator, &progress.faults)) => progress.retries = retried?,
+            }
+        }
         if failures.is_empty() {
             tokio::select! {
                 biased;
                 () = told(&self.interrupt) => {}
-                retried = Box::pin(self.retry(clients, generator, progress)) => retried?,
+                failing = comeback::watch_supervised(self.cluster, &core.names) => failures = failing,
             }
         }
         progress.aftermath = Some(self.aftermath(core, served.as_ref().ok()));
@@ -95,20 +106,6 @@ impl TestRun<'_> {
             progress.gaps.extend(failures.drain(..).map(remark));
         }
         progress.not_recovered = (!failures.is_empty()).then(|| failures.join("; "));
-        Ok(())
-    }
-
-    /// Repeats the operations and the requests that have stopped working. They change the data, so they follow all checks.
-    async fn retry(
-        &self,
-        clients: &Clients,
-        generator: Box<dyn Generator>,
-        progress: &mut Progress,
-    ) -> Result<(), RunError> {
-        if self.test.has_probes() && self.test.demands_service() {
-            progress.retries.extend(self.retry_operations(clients, generator, self.last_heal(&progress.faults)).await?);
-        }
-        progress.retries.extend(self.retry_requests(&progress.faults, clients.clock).await);
         Ok(())
     }
 

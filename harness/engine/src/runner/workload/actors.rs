@@ -85,6 +85,16 @@ pub(crate) trait Actors: Send + Sync {
     /// Performs operations under faults. Returns the generator, and the first process number that was not used.
     fn work<'a>(&'a self, work: Work<'a>) -> BoxFuture<'a, io::Result<(Box<dyn Generator>, ProcessId)>>;
 
+    /// Awaits these requests under load, if that has to happen before `finish`. Clients do it after their final reads.
+    fn retry_requests<'a>(
+        &'a self,
+        _clients: &'a Clients,
+        _next_process: &'a mut ProcessId,
+        _requests: BoxFuture<'a, Vec<Retry>>,
+    ) -> BoxFuture<'a, io::Result<Vec<Retry>>> {
+        Box::pin(async { Ok(Vec::new()) })
+    }
+
     /// Performs the operations after the faults.
     fn finish<'a>(&'a self, ending: Ending<'a>) -> BoxFuture<'a, Result<Unfinished, RunError>>;
 

@@ -6,7 +6,8 @@
 
 use super::long_values;
 use crate::{
-    client::{Answer, Client, ClientSpec, Endpoint, ReadConsistency, home},
+    checker::Rounds,
+    client::{Answer, Client, ClientSpec, DataType, Endpoint, ReadConsistency, home},
     cluster::{
         activity::{Activity, ExtraOperations},
         restarts::{Restarts, Stage},
@@ -128,8 +129,23 @@ impl Clients {
         first: ProcessId,
         stop: &watch::Receiver<bool>,
     ) -> io::Result<(Box<dyn Generator>, ProcessId)> {
-        let clients = (first..first + self.concurrency).map(|process| self.client(process)).collect();
+        let clients = self.resume(BTreeMap::new(), first);
         self.run_with(clients, generator, &Activity::default(), first, u64::MAX, stop).await
+    }
+
+    /// Returns a client for each process of a group: the one that has had its slot, or a new one.
+    pub(crate) fn resume(&self, mut reused: BTreeMap<u64, Box<dyn Client>>, first: ProcessId) -> Vec<Box<dyn Client>> {
+        let mut clients = Vec::new();
+        for (slot, process) in (0..self.concurrency).zip(first..) {
+            if let Some(mut client) = reused.remove(&slot)
+                && client.continue_as(process)
+            {
+                clients.push(client);
+            } else {
+                clients.push(self.client(process));
+            }
+        }
+        clients
     }
 
     /// Runs processes as [`Clients::run`] does, given the clients of the first ones. No operation begins at `end` or later.
@@ -156,9 +172,16 @@ impl Clients {
         for (process, client) in (first..).zip(clients) {
             slots.spawn(Arc::clone(self).work(Arc::clone(&shift), process, client));
         }
+        // A client may hold jobs or leases, which further rounds of final reads would wait for.
+        let may_keep_clients = self.workload.checkers().iter().all(|checker| checker.rounds() == Rounds::One)
+            && self.workload.kind().data() != DataType::Queue;
         let mut last = first;
         while let Some(ended) = slots.join_next().await {
-            last = last.max(ended.map_err(io::Error::other)??);
+            let (process, mut client) = ended.map_err(io::Error::other)??;
+            last = last.max(process);
+            if may_keep_clients && client.continue_as(process) {
+                lock(&activity.reused_clients).insert(process % self.concurrency, client);
+            }
         }
         let shift = Arc::into_inner(shift).expect("every process has ended");
         let generator = shift.generator.into_inner().unwrap_or_else(PoisonError::into_inner);
@@ -167,13 +190,13 @@ impl Clients {
         Ok((generator, (last / self.concurrency + 1) * self.concurrency))
     }
 
-    /// Runs one slot: a process and, after each unknown outcome, its successor. Returns the number of the last one.
+    /// Runs one slot: a process and, after each unknown outcome, its successor. Returns the last one, with its client.
     async fn work(
         self: Arc<Self>,
         shift: Arc<PhaseContext>,
         mut process: ProcessId,
         mut client: Box<dyn Client>,
-    ) -> io::Result<ProcessId> {
+    ) -> io::Result<(ProcessId, Box<dyn Client>)> {
         let homes = self.homes as u64;
         let redirects = Profile::flags_of(&*self.system).redirects_clients;
         let stays = !redirects && homes <= self.concurrency && process % self.concurrency < homes;
@@ -257,7 +280,7 @@ impl Clients {
                 sleep_until(shift.next_retry().into()).await;
             }
         }
-        Ok(process)
+        Ok((process, client))
     }
 
     /// Returns the number of successors after which a process has this home, or 1 if it has that one or needs none.

@@ -1,24 +1,31 @@
 //! Lets the workload go on until each kind of operation has worked again. This follows the final reads, so it can overwrite no
 //! evidence of a lost write. Its operations have a file of their own, which no checker reads.
 
+use super::LOAD_DELAY;
 use crate::{
     checker::is_served,
+    cluster::activity::Activity,
     generator::{Generator, Next, Stagger},
-    history::{Event, Operation, Outcome, ProcessId},
+    history::{Event, Fault, Operation, Outcome, ProcessId},
+    lock,
     runner::{Clients, RunError, recovery::service::patient, test_run::TestRun},
     store::HistoryWriter,
     test::Ability,
     verdict::{Retry, RetryOutcome},
 };
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
+    mem,
+    pin::pin,
     sync::Arc,
     time::{Duration, Instant},
 };
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
 /// Fewer failures in a row may be chance: conflicts, or requests to a follower.
 const FAILURES_MIN: usize = 10;
+/// So many refusals without an error show that the function works. Earlier clients may rightly hold all locks.
+const MISMATCHES_MIN: usize = 50;
 /// In operations per second. At the rate of the test, a rare kind of operation might never reach the leader.
 const RATE: f64 = 100.0;
 /// Slow failures get so many times the time for recovery to reach [`FAILURES_MIN`].
@@ -29,24 +36,40 @@ const POLL: Duration = Duration::from_millis(50);
 #[derive(Default)]
 struct Tally {
     has_succeeded: bool,
-    /// When the last one began that got an answer, in ns.
-    last_served: Option<u64>,
-    failures_since: usize,
+    /// When the last one began that worked, in ns.
+    last_success: Option<u64>,
+    since: Failures,
     error: String,
 }
 
-fn tallies(operations: Vec<Operation>) -> BTreeMap<Ability, Tally> {
+#[derive(Default)]
+struct Failures {
+    errors: usize,
+    /// The answers that a condition does not hold, and the nodes that gave them.
+    mismatches: usize,
+    serving_nodes: BTreeSet<Option<String>>,
+    /// The later errors of these nodes. Those of others may only show that they are followers.
+    errors_while_serving: usize,
+}
+
+/// A `conditional` function has not worked if it only refuses what it has to refuse.
+fn tallies(operations: Vec<Operation>, conditional: &[&str]) -> BTreeMap<Ability, Tally> {
     let mut tallies = BTreeMap::<_, Tally>::new();
     for operation in operations.into_iter().filter(|it| it.end_time.is_some()) {
         let ability = Ability::Operation { function: operation.f.to_string(), only_reads: operation.only_reads() };
+        let node = || operation.node.as_deref().map(str::to_owned);
         let tally = tallies.entry(ability).or_default();
         tally.has_succeeded |= operation.outcome == Outcome::Ok;
-        if is_served(&operation) {
-            tally.last_served = Some(operation.call_time);
-            tally.failures_since = 0;
-        } else {
-            tally.failures_since += 1;
+        if !is_served(&operation) {
+            tally.since.errors += 1;
+            tally.since.errors_while_serving += usize::from(tally.since.serving_nodes.contains(&node()));
             tally.error = operation.error.as_deref().unwrap_or_default().to_owned();
+        } else if operation.outcome == Outcome::Ok || !conditional.contains(&&*operation.f) {
+            tally.last_success = Some(operation.call_time);
+            tally.since = Failures::default();
+        } else {
+            tally.since.mismatches += 1;
+            tally.since.serving_nodes.insert(node());
         }
     }
     tallies
@@ -54,48 +77,72 @@ fn tallies(operations: Vec<Operation>) -> BTreeMap<Ability, Tally> {
 
 impl Tally {
     fn has_stopped_working(&self, last_heal: u64) -> bool {
-        let failures_min = if self.last_served >= Some(last_heal) { FAILURES_MIN } else { 1 };
-        self.has_succeeded && self.failures_since >= failures_min
+        let errors_min = if self.last_success >= Some(last_heal) { FAILURES_MIN } else { 1 };
+        self.has_succeeded && self.since.errors >= errors_min
     }
 
     fn outcome(&self) -> RetryOutcome {
-        match self.last_served {
-            Some(_) => RetryOutcome::Worked,
-            None if self.failures_since >= FAILURES_MIN => RetryOutcome::Failed,
-            None => RetryOutcome::NotTried,
+        let Failures { errors, mismatches, errors_while_serving, .. } = self.since;
+        let errors = if mismatches > 0 { errors_while_serving } else { errors };
+        if self.last_success.is_some() || errors == 0 && mismatches >= MISMATCHES_MIN {
+            RetryOutcome::Worked
+        } else if errors >= FAILURES_MIN {
+            RetryOutcome::Failed
+        } else {
+            RetryOutcome::NotTried
         }
     }
 }
 
 impl TestRun<'_> {
-    /// `last_heal` is the time since which no fault is in force, or `None` if one was not undone.
-    pub(crate) async fn retry_operations(
+    /// Repeats the operations that have stopped working, and then the requests, under the same load.
+    pub(crate) async fn retry(
         &self,
         clients: &Clients,
         generator: Box<dyn Generator>,
-        last_heal: Option<u64>,
+        faults: &[Fault],
     ) -> Result<Vec<Retry>, RunError> {
+        let mut requests = pin!(self.retry_requests(faults, clients.clock));
+        if !self.test.has_probes() || !self.test.demands_service() {
+            return Ok(requests.await);
+        }
         let history = clients.history.so_far();
         let last_process = history.iter().map(|it| it.process).max().unwrap_or(0);
-        let stopped = tallies(history).into_iter().filter(|(_, it)| it.has_stopped_working(last_heal.unwrap_or(0)));
+        let last_heal = self.last_heal(faults);
+        let mut stopped = tallies(history, self.workload.conditional_functions());
+        stopped.retain(|_, tally| tally.has_stopped_working(last_heal.unwrap_or(0)));
         let outcome = if last_heal.is_some() { RetryOutcome::NotTried } else { RetryOutcome::NotHealed };
-        let mut retries = Vec::from_iter(stopped.map(|(ability, it)| Retry { ability, outcome, error: it.error }));
-        if retries.is_empty() || last_heal.is_none() {
-            return Ok(retries);
+        let mut retries =
+            Vec::from_iter(stopped.into_iter().map(|(ability, it)| Retry { ability, outcome, error: it.error }));
+        if last_heal.is_none() {
+            return Ok([retries, requests.await].concat());
         }
-        let clients = Arc::new(self.retrying_clients(clients)?);
-        let first = (last_process + 1).next_multiple_of(clients.concurrency);
+        if retries.is_empty()
+            && let Ok(requested) = timeout(LOAD_DELAY, &mut requests).await
+        {
+            return Ok(requested);
+        }
+        let reused = mem::take(&mut *lock(&self.cluster.activity.reused_clients));
+        let clients = Arc::new(self.retrying_clients(clients, reused.len())?);
+        let first = (last_process + 1).next_multiple_of(clients.concurrency * clients.homes as u64);
         let generator = Box::new(Stagger::new(Hurried(generator), RATE, self.test.seed));
+        let all = async {
+            self.await_outcomes(&clients, &mut retries).await;
+            retries.extend(requests.await);
+        };
+        let activity = Activity::default();
+        let load =
+            clients.run_with(clients.resume(reused, first), generator, &activity, first, u64::MAX, &self.interrupt);
         tokio::select! {
             biased;
-            () = self.await_outcomes(&clients, &mut retries) => {}
-            Err(error) = clients.run(generator, first, &self.interrupt) => return Err(self.history_error(error)),
+            () = all => {}
+            Err(error) = load => return Err(self.history_error(error)),
         }
         clients.history.flush().map_err(|error| self.history_error(error))?;
         Ok(retries)
     }
 
-    fn retrying_clients(&self, clients: &Clients) -> Result<Clients, RunError> {
+    fn retrying_clients(&self, clients: &Clients, reused: usize) -> Result<Clients, RunError> {
         let (path, clock) = (self.run.retries(), clients.clock);
         let history =
             HistoryWriter::create(&path, move || clock.now()).map_err(|error| RunError::Io { path, error })?;
@@ -107,7 +154,12 @@ impl TestRun<'_> {
             history: Arc::new(history.buffered(self.test.deterministic)),
             counts: Arc::default(),
             // Only one node may serve. It gets a client that waits for slow answers, and one that tries often.
-            concurrency: clients.concurrency.max(2 * clients.homes as u64),
+            // But a new client would hide that the reused ones do not recover.
+            concurrency: if reused >= clients.homes {
+                clients.concurrency
+            } else {
+                clients.concurrency.max(2 * clients.homes as u64)
+            },
             timeouts: [clients.timeouts[0].max(recovery), patient(clients.timeouts[0], recovery)],
             ..*clients
         })
@@ -115,9 +167,9 @@ impl TestRun<'_> {
 
     async fn await_outcomes(&self, clients: &Clients, retries: &mut [Retry]) {
         let begun = Instant::now();
-        loop {
+        while retries.iter().any(|it| it.outcome != RetryOutcome::Worked) {
             sleep(POLL.max(begun.elapsed() / 10)).await;
-            let tallies = tallies(clients.history.so_far());
+            let tallies = tallies(clients.history.so_far(), self.workload.conditional_functions());
             let mut needs_more_tries = false;
             for retry in &mut *retries {
                 let Some(tally) = tallies.get(&retry.ability) else { continue };
@@ -127,7 +179,7 @@ impl TestRun<'_> {
             }
             let recovery = Duration::from_millis(self.test.recovery_ms).max(clients.timeouts[0]);
             let limit = clients.counts.longest_start() + recovery * if needs_more_tries { OVERTIME } else { 1 };
-            if retries.iter().all(|it| it.outcome == RetryOutcome::Worked) || begun.elapsed() > limit {
+            if begun.elapsed() > limit {
                 return;
             }
         }

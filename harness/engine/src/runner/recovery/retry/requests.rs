@@ -1,6 +1,6 @@
 //! Repeats the actions and the changes of members whose last try has failed. The nemesis carries them out, as in the workload.
 
-use super::{CONTROL_SUCCESSES, Tries};
+use super::Tries;
 use crate::{
     history::{Effect, Fault, Processes},
     nemesis::{self, ACTION, Aim, Aims, Family, FaultKind, Need, PlannedFault, Sink},
@@ -81,10 +81,9 @@ impl TestRun<'_> {
         for ability in self.test.abilities_to_repeat.iter().filter(|it| matches!(it, Ability::Request { .. })) {
             let outcome = if is_healed { RetryOutcome::Worked } else { RetryOutcome::NotHealed };
             let mut retry = Retry { ability: ability.clone(), outcome, error: String::new() };
-            for _ in 0..CONTROL_SUCCESSES {
-                if retry.outcome == RetryOutcome::Worked {
-                    self.request_until_success(&mut retry, clock).await;
-                }
+            let mut tries = Tries::new(self.test);
+            while retry.outcome == RetryOutcome::Worked && tries.next().await {
+                self.request_until_success(&mut retry, clock).await;
             }
             retries.push(retry);
         }
@@ -94,7 +93,8 @@ impl TestRun<'_> {
     async fn request_until_success(&self, retry: &mut Retry, clock: Clock) {
         retry.outcome = RetryOutcome::NotTried;
         let mut tries = Tries::new(self.test);
-        while tries.next().await
+        while !self.is_interrupted()
+            && tries.next().await
             && let Some(planned) = self.plan_request(&retry.ability, tries.count, clock.now())
         {
             let faults =

@@ -1,6 +1,6 @@
 //! Commands as the actors of a run.
 
-use super::{CommandRunner, evidence, exits};
+use super::{CommandRunner, evidence, exits, load::Load};
 use crate::{
     checker::{self, Record, Remark, Situation},
     future::BoxFuture,
@@ -12,7 +12,7 @@ use crate::{
         workload::actors::{ActorKind, Actors, CommandEnds, Ending, NewClient, Setting, Unfinished, Work},
     },
     test::{CommandKind, Commands, Test},
-    verdict::{Gap, Harm, Judged, Topic, Trouble},
+    verdict::{Gap, Harm, Judged, Retry, Topic, Trouble},
 };
 use std::{convert::Infallible, io};
 
@@ -79,6 +79,15 @@ impl Actors for CommandRunner<'_> {
             let next_process = self.run_drivers(&mut work).await?;
             Ok((work.generator, next_process))
         })
+    }
+
+    fn retry_requests<'a>(
+        &'a self,
+        clients: &'a Clients,
+        next_process: &'a mut ProcessId,
+        requests: BoxFuture<'a, Vec<Retry>>,
+    ) -> BoxFuture<'a, io::Result<Vec<Retry>>> {
+        Box::pin(async move { Load::new(self, clients, *next_process).beside(requests, next_process).await })
     }
 
     fn finish<'a>(&'a self, ending: Ending<'a>) -> BoxFuture<'a, Result<Unfinished, RunError>> {

@@ -17,7 +17,7 @@ use crate::{
     verdict::{EndFacts, Manner, Rule, Stall, Topic, line_of_crashed_child},
 };
 use simulator::guest::{self, CrashKind, Deadlock};
-use std::{future::pending, process::ExitStatus, time::Duration};
+use std::{future::pending, process::ExitStatus, sync::atomic::Ordering::Relaxed, time::Duration};
 use tokio::time::sleep;
 
 /// How often to look for a deadlock. At the end of the run, a fault may have killed the command.
@@ -235,7 +235,8 @@ impl<'a> Started<'a> {
             (Rule::DiskError, now.disk_errors != before.disk_errors),
             (Rule::Endless, may_be_endless),
         ];
-        let is_overdue = matches!(cut, Some(Cut::Timeout(_))) && runner.has_had_faults();
+        let is_overdue =
+            matches!(cut, Some(Cut::Timeout(_))) && runner.has_had_faults() && !runner.is_retrying.load(Relaxed);
         let exit = cut.is_none().then_some(status);
         EndFacts { is_overdue, stall: cut.and_then(Cut::stall), exit, ..EndFacts::new(manner, conditions) }
     }

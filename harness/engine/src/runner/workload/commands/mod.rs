@@ -9,6 +9,7 @@ mod evidence;
 mod exits;
 mod first;
 mod junit;
+mod load;
 mod place;
 mod process;
 mod quiet;

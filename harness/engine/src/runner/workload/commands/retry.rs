@@ -1,14 +1,12 @@
 //! Runs a command again after the faults if its last failure was excused. An excuse ends with the recovery from its fault.
 
-use super::{CommandRunner, Place, ending::Finished, process::Started, unless};
+use super::{CommandRunner, ending::Finished, load::Load, process::Started};
 use crate::{
     crash,
+    future::join_all,
     history::{Outcome, ProcessId},
     lock,
-    runner::{
-        Clients,
-        recovery::retry::{CONTROL_SUCCESSES, Tries},
-    },
+    runner::{Clients, recovery::retry::Tries},
     test::{
         Ability,
         CommandKind::{self, Anytime, Parallel, Serial},
@@ -22,22 +20,30 @@ use std::{
     time::Instant,
 };
 
+/// The name of a command, and its node if it runs on one.
+type Start<'a> = (&'a str, Option<&'a str>);
+
+fn start_of(ability: &Ability) -> Option<Start<'_>> {
+    let Ability::Command { name, node, .. } = ability else { return None };
+    Some((name, node.as_deref()))
+}
+
 /// The commands and the tests that have not worked since their last failure.
 #[derive(Default)]
 pub(super) struct Failing {
     /// The end and the error of that failure.
     failures: BTreeMap<Ability, (Instant, String)>,
-    /// The commands that have failed without an excuse, or have not ended. Other rules judge them.
-    not_retried: BTreeSet<String>,
+    /// The commands that have run, and may run again.
+    pub repeatable: BTreeSet<String>,
+    /// Those that have failed without an excuse.
+    pub accused: BTreeSet<String>,
+    /// Those that have not ended. If that was in the workload, the rule `endless` judges them.
+    hung: BTreeSet<String>,
 }
 
 impl Failing {
-    fn is_retried(&self, ability: &Ability) -> bool {
-        matches!(ability, Ability::Command { name, .. } if !self.not_retried.contains(name))
-    }
-
-    fn due(&self) -> Vec<Ability> {
-        self.failures.keys().filter(|ability| self.is_retried(ability)).cloned().collect()
+    fn can_retry(&self, name: &str) -> bool {
+        !self.accused.contains(name) && !self.hung.contains(name)
     }
 
     /// Notes the result of a command, or of one of its tests.
@@ -45,6 +51,7 @@ impl Failing {
         if !CommandKind::is(&started.name, &[Parallel, Serial, Anytime]) {
             return;
         }
+        self.repeatable.insert(started.name.clone());
         let node = started.place.is_on_node.then(|| started.node.to_owned());
         let ability = Ability::Command { name: started.name.clone(), test: test.map(str::to_owned), node };
         if let Some(error) = error {
@@ -62,8 +69,11 @@ impl Started<'_> {
             Some(failure) if finished.completion.outcome != Outcome::Ok => failure,
             _ => return state.failing.note(self, None, None),
         };
-        if facts.excuse().is_none() || matches!(facts.manner, Manner::Hang | Manner::Deadlock) {
-            state.failing.not_retried.insert(self.name.clone());
+        if facts.excuse().is_none() {
+            state.failing.accused.insert(self.name.clone());
+        } else if matches!(facts.manner, Manner::Hang | Manner::Deadlock) {
+            state.failing.hung.insert(self.name.clone());
+            state.failing.note(self, None, Some(status.clone()));
         } else if facts.is_expected() || state.succeeded.contains(&self.name) {
             let said = crash::cause_given(last_words, &facts.exit.map(crash::status_name).unwrap_or_default());
             let error = said.lines().next().unwrap_or(status);
@@ -79,78 +89,89 @@ impl CommandRunner<'_> {
         process: &mut ProcessId,
         is_healed: bool,
     ) -> io::Result<Vec<Retry>> {
-        if !self.cluster.test().abilities_to_repeat.is_empty() {
-            return self.repeat_for_control(clients, process).await;
+        let to_repeat = &self.cluster.test().abilities_to_repeat;
+        let mut retries = if to_repeat.is_empty() {
+            self.due()
+        } else {
+            to_repeat.iter().cloned().map(|it| untried(it, "")).collect()
+        };
+        retries.retain(|retry| start_of(&retry.ability).is_some());
+        if !is_healed {
+            return Ok(retries.into_iter().map(|retry| Retry { outcome: RetryOutcome::NotHealed, ..retry }).collect());
         }
+        let load = &Load::new(self, clients, *process);
+        let starts = BTreeSet::from_iter(retries.iter().filter_map(|retry| start_of(&retry.ability)));
+        let all = join_all(starts.into_iter().map(|start| {
+            let mut own = retries.clone();
+            own.retain(|retry| start_of(&retry.ability) == Some(start));
+            async move {
+                match to_repeat.is_empty() {
+                    true => self.run_until_success(load, start, &mut own).await?,
+                    false => self.repeat_for_control(load, start, &mut own).await?,
+                }
+                Ok(own)
+            }
+        }));
+        let retried = load.beside(all, process).await?;
+        Ok(retried.into_iter().collect::<io::Result<Vec<_>>>()?.concat())
+    }
+
+    fn due(&self) -> Vec<Retry> {
         // A fault stops the commands so that the checks see the store as it has left it.
         if self.cluster.activity.are_commands_stopped.load(Relaxed) || !self.has_had_faults() {
-            return Ok(Vec::new());
+            return Vec::new();
         }
-        let due = lock(&self.state).failing.due();
-        let last_round = if is_healed { Some(self.run_until_success(clients, process).await?) } else { None };
         let failing = &lock(&self.state).failing;
-        let mut retries = Vec::new();
+        let due =
+            failing.failures.iter().filter(|(it, _)| start_of(it).is_some_and(|(name, _)| failing.can_retry(name)));
         // A test says more than its command, and the verdict names the first.
-        for ability in due.into_iter().rev().filter(|ability| failing.is_retried(ability)) {
-            let failure = failing.failures.get(&ability);
-            let outcome = match (failure, last_round) {
-                (None, _) => RetryOutcome::Worked,
-                (_, None) => RetryOutcome::NotHealed,
-                (Some((failed, _)), Some(begun)) if *failed < begun => RetryOutcome::NotTried,
-                _ => RetryOutcome::Suspect,
-            };
-            retries.push(Retry {
-                ability,
-                outcome,
-                error: failure.map(|(_, error)| error.clone()).unwrap_or_default(),
-            });
-        }
-        Ok(retries)
+        due.rev().map(|(ability, (_, error))| untried(ability.clone(), error)).collect()
     }
 
-    /// Runs the commands about which a control run has to decide.
-    async fn repeat_for_control(&self, clients: &Clients, process: &mut ProcessId) -> io::Result<Vec<Retry>> {
-        let all = self.cluster.test().abilities_to_repeat.iter().filter(|it| matches!(it, Ability::Command { .. }));
-        let mut working = Vec::from_iter(all.clone().cloned());
-        for _ in 0..CONTROL_SUCCESSES {
-            let failures = working.iter().map(|ability| (ability.clone(), (self.cluster.now(), String::new())));
-            lock(&self.state).failing.failures = failures.collect();
-            self.run_until_success(clients, process).await?;
-            let failing = &lock(&self.state).failing;
-            working.retain(|ability| failing.is_retried(ability) && !failing.failures.contains_key(ability));
-        }
-        let outcome =
-            |ability| if working.contains(ability) { RetryOutcome::Worked } else { RetryOutcome::NotRepeatable };
-        Ok(all
-            .map(|ability| Retry { ability: ability.clone(), outcome: outcome(ability), error: String::new() })
-            .collect())
-    }
-
-    /// Runs the failing commands in rounds, until each has worked once. Returns when the last round began.
-    async fn run_until_success(&self, clients: &Clients, process: &mut ProcessId) -> io::Result<Instant> {
+    async fn repeat_for_control(&self, load: &Load<'_>, start: Start<'_>, retries: &mut Vec<Retry>) -> io::Result<()> {
+        let mut working = std::mem::take(retries);
         let mut tries = Tries::new(self.cluster.test());
-        let mut last_round = self.cluster.now();
-        let mut due = lock(&self.state).failing.due();
-        self.is_retrying.store(true, Relaxed);
-        while !due.is_empty() && !*self.interrupt.borrow() && tries.next().await {
-            last_round = self.cluster.now();
-            let starts = BTreeSet::from_iter(due.iter().filter_map(|ability| match ability {
-                Ability::Command { name, node, .. } => Some((name, node)),
-                _ => None,
-            }));
-            for (name, node) in starts {
-                let Some(Place { nodes, .. }) = self.places.get(name) else { continue };
-                let node = node.as_ref().unwrap_or(&nodes[*process as usize % nodes.len()]);
-                let Some(started) = self.start(name, node)? else { continue };
-                let patience = unless(self.interrupt, self.patience(name, false));
-                self.perform(clients, *process, started, Box::pin(patience)).await?;
-                *process += 1;
+        while !working.is_empty() && tries.next().await {
+            for retry in &mut working {
+                retry.outcome = RetryOutcome::NotTried;
+                lock(&self.state).failing.failures.insert(retry.ability.clone(), (self.cluster.now(), String::new()));
             }
-            let failing = &mut lock(&self.state).failing;
-            failing.failures.retain(|ability, _| due.contains(ability));
-            due = failing.due();
+            self.run_until_success(load, start, &mut working).await?;
+            retries.extend(working.extract_if(.., |retry| retry.outcome != RetryOutcome::Worked));
         }
-        self.is_retrying.store(false, Relaxed);
-        Ok(last_round)
+        retries.extend(working);
+        Ok(())
     }
+
+    /// Runs a command until it and each of these tests have worked once.
+    async fn run_until_success(
+        &self,
+        load: &Load<'_>,
+        (name, node): Start<'_>,
+        retries: &mut [Retry],
+    ) -> io::Result<()> {
+        let is_open = |retry: &Retry| retry.outcome != RetryOutcome::Worked;
+        let can_run = || lock(&self.state).failing.can_retry(name) && !*self.interrupt.borrow();
+        let mut tries = Tries::new(self.cluster.test());
+        let begun = self.cluster.now();
+        while retries.iter().any(is_open) && can_run() && tries.next().await {
+            load.run(name, node, Box::pin(self.timeout())).await?;
+            let failing = &lock(&self.state).failing;
+            for retry in retries.iter_mut().filter(|retry| is_open(retry)) {
+                match failing.failures.get(&retry.ability) {
+                    None => retry.outcome = RetryOutcome::Worked,
+                    Some((failed, error)) if *failed > begun => {
+                        retry.outcome = RetryOutcome::Suspect;
+                        retry.error.clone_from(error);
+                    }
+                    Some(_) => {}
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+fn untried(ability: Ability, error: &str) -> Retry {
+    Retry { ability, outcome: RetryOutcome::NotTried, error: error.to_owned() }
 }
