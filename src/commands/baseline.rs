@@ -70,13 +70,7 @@ pub fn run(options: &TestCommandOptions) -> Result<Exit, Failure> {
     let mut pairs =
         Pairs { planner, options, sides, seed: first.seed, proposed: 0, ended: 0, measured, worst: Exit::Valid };
     series(Keep::FailuresAndResults, 2)?.run(&mut pairs)?;
-    conclude(&pairs.comparison(), options, is_fair, pairs.worst, format).map(exit_of)
-}
-
-impl Pairs<'_> {
-    fn comparison(&self) -> Comparison {
-        Comparison::of(&self.measured[OLD], &self.measured[NEW])
-    }
+    conclude(&pairs.measured, options, is_fair, pairs.worst, format).map(exit_of)
 }
 
 impl Strategy for Pairs<'_> {
@@ -89,7 +83,7 @@ impl Strategy for Pairs<'_> {
             return Ok(None);
         }
         if place == 0 && pair > 0 && pair % times == 0 {
-            if sides == 1 || [Exit::Valid, Exit::Nothing].contains(&speed(&self.comparison(), self.options, true)) {
+            if sides == 1 || [Exit::Valid, Exit::Nothing].contains(&speed(&self.measured, self.options, true)) {
                 return Ok(None);
             }
             eprintln!("the new program seems to be slower: both run {times} times again");
@@ -123,10 +117,11 @@ impl Strategy for Pairs<'_> {
 
 /// Returns the verdict on the speed. Earlier runs cannot prove a slowdown, because the machine may have changed. They give
 /// only a warning, unless the user has named a limit.
-fn speed(comparison: &Comparison, options: &BaselineOptions, is_fair: bool) -> Exit {
+fn speed([old, new]: &[Vec<MeasuredRun>; 2], options: &BaselineOptions, is_fair: bool) -> Exit {
+    let comparison = Comparison::of(old, new);
     let limit = options.limit().share();
     let is_slower = comparison.slowdowns(limit).next().is_some();
-    let may_be_slower = is_slower || !comparison.undecided(limit).is_empty();
+    let may_be_slower = is_slower || !Comparison::undecided(old, new, limit).is_empty();
     if is_slower && is_fair {
         Exit::Gate
     } else if !comparison.has_latency() {
@@ -140,19 +135,20 @@ fn speed(comparison: &Comparison, options: &BaselineOptions, is_fair: bool) -> E
 
 /// Prints the differences, and returns the outcome.
 fn conclude(
-    comparison: &Comparison,
+    measured: &[Vec<MeasuredRun>; 2],
     options: &BaselineOptions,
     is_fair: bool,
     worst: Exit,
     format: Format,
 ) -> Result<Exit, Failure> {
     let limit = options.limit();
-    let undecided = comparison.undecided(limit.share());
+    let comparison = Comparison::of(&measured[OLD], &measured[NEW]);
+    let undecided = Comparison::undecided(&measured[OLD], &measured[NEW], limit.share());
     let slowdowns = comparison.slowdowns(limit.share());
     let slowdowns: Vec<String> = slowdowns
         .map(|row| format!("{} {} %, and --max-slowdown allows {limit}", row.measure, percent(row.difference.ratio)))
         .collect();
-    let speed = speed(comparison, options, is_fair);
+    let speed = speed(measured, options, is_fair);
     let exit = worst.max(speed);
     if !is_fair {
         for slowdown in &slowdowns {
@@ -197,7 +193,7 @@ mod tests {
     fn verdict(new: &[MeasuredRun], limit: Option<&str>, is_fair: bool) -> Exit {
         let max_slowdown = limit.map(|text| text.parse().expect("a percentage"));
         let options = BaselineOptions { baseline: Vec::new(), times: 3, max_slowdown };
-        speed(&Comparison::of(&runs([10.0; 3], None), new), &options, is_fair)
+        speed(&[runs([10.0; 3], None).to_vec(), new.to_vec()], &options, is_fair)
     }
 
     #[test]

@@ -26,10 +26,6 @@ pub struct Comparison {
     pub unpaired: usize,
     /// The settings in which compared runs differ.
     pub settings: BTreeSet<String>,
-    /// The quantities that have no row, although they may be worse in the second group: the latency of an operation that
-    /// succeeds only in the first group, and the time to recover if most runs of only the second group have outages.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub one_sided: Vec<Measure>,
 }
 
 /// The difference in one quantity.
@@ -51,17 +47,20 @@ pub enum Change {
     Unclear,
 }
 
+fn pairs<'a>(first: &'a [MeasuredRun], second: &'a [MeasuredRun]) -> Vec<(&'a MeasuredRun, &'a MeasuredRun)> {
+    let mut plans = BTreeMap::<_, [Vec<&MeasuredRun>; 2]>::new();
+    for (group, runs) in [first, second].into_iter().enumerate() {
+        for run in runs {
+            plans.entry(plan(&run.test)).or_default()[group].push(run);
+        }
+    }
+    plans.into_values().flat_map(|[first, second]| first.into_iter().zip(second)).collect()
+}
+
 impl Comparison {
     /// Compares runs in pairs. The runs of a pair have the same workload and nemeses.
     pub fn of(first: &[MeasuredRun], second: &[MeasuredRun]) -> Comparison {
-        let mut plans = BTreeMap::<_, [Vec<&MeasuredRun>; 2]>::new();
-        for (group, runs) in [first, second].into_iter().enumerate() {
-            for run in runs {
-                plans.entry(plan(&run.test)).or_default()[group].push(run);
-            }
-        }
-        let pairs = plans.into_values().flat_map(|[first, second]| first.into_iter().zip(second));
-        let pairs: Vec<(&MeasuredRun, &MeasuredRun)> = pairs.collect();
+        let pairs = pairs(first, second);
         let measures: BTreeSet<&Measure> = pairs.iter().flat_map(|(first, _)| first.measures.keys()).collect();
         let row = |measure: &Measure| {
             let values = |(first, second): &(&MeasuredRun, &MeasuredRun)| {
@@ -70,17 +69,8 @@ impl Comparison {
             let difference = Difference::of(&pairs.iter().filter_map(values).collect::<Vec<_>>())?;
             Some(Row { change: Change::of(measure, &difference), measure: measure.clone(), difference })
         };
-        let latencies = measures.iter().copied().filter(|measure| matches!(measure, Measure::Latency(_)));
-        let mut one_sided = Vec::from_iter(latencies.cloned());
-        let outages = pairs.iter().filter(|(_, second)| second.measures.contains_key(&Measure::Recovery)).count();
-        if 2 * outages > pairs.len() {
-            one_sided.push(Measure::Recovery);
-        }
-        let rows = Vec::from_iter(measures.into_iter().filter_map(row));
-        one_sided.retain(|measure| rows.iter().all(|row| row.measure != *measure));
         Comparison {
-            rows,
-            one_sided,
+            rows: measures.into_iter().filter_map(row).collect(),
             unpaired: first.len() + second.len() - 2 * pairs.len(),
             settings: pairs.iter().flat_map(|(first, second)| differing(&first.test, &second.test)).collect(),
         }
@@ -92,12 +82,22 @@ impl Comparison {
         self.rows.iter().filter(|row| row.measure != Measure::Throughput).filter(is_slower)
     }
 
-    /// Returns a sentence for each quantity of which the runs show neither that it keeps this limit nor that it misses it.
-    pub fn undecided(&self, limit: f64) -> Vec<String> {
+    /// Returns a sentence for each quantity of which the runs show neither that it keeps this limit nor that it misses it: it
+    /// is over the limit but within the noise, an operation succeeds only in the first group, or only the second has outages.
+    #[doc(hidden)]
+    pub fn undecided(first: &[MeasuredRun], second: &[MeasuredRun], limit: f64) -> Vec<String> {
+        let (rows, pairs) = (Comparison::of(first, second).rows, pairs(first, second));
+        let mut one_sided: BTreeSet<&Measure> = pairs.iter().flat_map(|(first, _)| first.measures.keys()).collect();
+        one_sided.retain(|measure| matches!(measure, Measure::Latency(_)));
+        let outages = pairs.iter().filter(|(_, second)| second.measures.contains_key(&Measure::Recovery)).count();
+        if 2 * outages > pairs.len() {
+            one_sided.insert(&Measure::Recovery);
+        }
+        one_sided.retain(|measure| rows.iter().all(|row| row.measure != **measure));
         let is_open = |row: &&Row| row.change == Change::Unclear && row.difference.ratio > 1.0 + limit;
-        let open = self.rows.iter().filter(|row| row.measure != Measure::Throughput).filter(is_open);
+        let open = rows.iter().filter(|row| row.measure != Measure::Throughput).filter(is_open);
         let noisy = open.map(|row| format!("{} {} %, which may be noise", row.measure, percent(row.difference.ratio)));
-        noisy.chain(self.one_sided.iter().map(|measure| format!("only one side has a {measure}"))).collect()
+        noisy.chain(one_sided.iter().map(|measure| format!("only one side has a {measure}"))).collect()
     }
 
     /// Returns whether operations outside faults were measured in both groups.
@@ -132,7 +132,6 @@ impl Comparison {
             let unclear = "unclear: the difference cannot be told from noise. More runs show smaller differences.";
             remarks.push(unclear.to_owned());
         }
-        remarks.extend(self.one_sided.iter().map(|measure| format!("Only one side has a {measure}.")));
         if self.unpaired > 0 {
             let runs = plural(self.unpaired as u64, "run was", "runs were");
             remarks.push(format!("{runs} left out: the other side has too few with this workload and these nemeses."));
