@@ -62,6 +62,20 @@ echo "<testsuite><testcase name='one'/><testcase name='two'>$result</testcase></
 
 #[test]
 #[ignore = "needs a sandbox"]
+fn a_retry_neither_hides_a_loss_nor_is_accused_of_what_the_last_check_did() {
+    let driver = "[ ! -e /tmp/closed ] || exit 7\n[ ! -e /tmp/broken ] || { : >/tmp/lost; echo Refused; exit 1; }; rm -f /tmp/lost";
+    let with = |check| {
+        machine(NODE, &[("serial_driver_a", driver), ("eventually_a", check)])
+            .file("pause.sh", "sleep 2")
+            .faults(&[KILL])
+    };
+    assert_ends(&with("[ ! -e /tmp/lost ]"), "", 1, "eventually_a failed");
+    assert_ends(&with(": >/tmp/closed"), "", 0, "cannot be repeated without faults either");
+    assert_ends(&with("").file("pause.sh", "sleep 999"), "", 3, "serial_driver_a did not work again");
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
 fn a_retry_gets_new_data_from_the_other_drivers() {
     let scripts = [
         ("parallel_driver_fill", "[ -e /tmp/broken ] || : >/tmp/item"),

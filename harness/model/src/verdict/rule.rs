@@ -28,6 +28,8 @@ pub enum Rule {
     Supervised,
     /// A command has failed under a fault, and only with errors that `expected` lists.
     Expected,
+    /// A driver was tried again after the last checks, which may have taken its data. A control run judges it.
+    Retried,
     /// Nothing shows that a command is meant to end.
     Endless,
     /// A program has gone on after the abort of its child. It may have caused that on purpose.
@@ -41,7 +43,7 @@ pub enum Rule {
 }
 
 impl Rule {
-    pub(super) const ALL: [Rule; 15] = {
+    pub(super) const ALL: [Rule; 16] = {
         use Rule::*;
         [
             Killed,
@@ -54,6 +56,7 @@ impl Rule {
             DiskError,
             Supervised,
             Expected,
+            Retried,
             Endless,
             ChildCrash,
             FinalStop,
@@ -68,6 +71,7 @@ impl Rule {
             Rule::Killed | Rule::AskedToStop | Rule::Membership => manner == Exit,
             Rule::OwnDisk | Rule::Announced | Rule::Supervised | Rule::Expected => matches!(manner, Exit | Panic),
             Rule::NodeStopped | Rule::DamagedFile | Rule::DiskError => matches!(manner, Exit | Panic | Abort),
+            Rule::Retried => matches!(manner, Exit | Panic | Abort | Deadlock),
             Rule::Endless => matches!(manner, Hang | Deadlock),
             Rule::ChildCrash => manner == Abort,
             Rule::FinalStop | Rule::SetUp | Rule::Whitewater => true,
@@ -87,6 +91,7 @@ impl Rule {
             Rule::DiskError => "after an error of its disk",
             Rule::Supervised => "under a supervisor",
             Rule::Expected => "with an expected error",
+            Rule::Retried => "when it was tried again after the last checks",
             Rule::Endless => "only when it was killed after the faults",
             Rule::ChildCrash => "after it had ignored a crash",
             Rule::FinalStop => "with a crash when it was stopped after the test",

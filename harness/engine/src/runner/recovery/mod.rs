@@ -37,20 +37,14 @@ impl TestRun<'_> {
         worked: Worked,
         progress: &mut Progress,
     ) -> Result<(), RunError> {
-        let Worked { mut generator, mut next_process, core, healing } = worked;
+        let Worked { mut generator, next_process, core, healing } = worked;
         let core = &self.core(core.unwrap_or_else(|| self.certain_members(progress)));
-        let last_heal = self.last_heal(&progress.faults);
         let served = self.await_core(core).await;
         let mut failures = Vec::from_iter(served.clone().err().map(|error| error.sentence));
         tokio::select! {
             biased;
             () = told(&self.interrupt) => {}
             missing = comeback::await_nodes(self.cluster, &core.names, healing) => failures.extend(missing),
-        }
-        if failures.is_empty() {
-            let requests = Box::pin(self.retry_requests(&progress.faults, clients.clock));
-            let retried = self.actors.retry_requests(clients, &mut next_process, requests).await;
-            progress.retries = retried.map_err(|error| self.history_error(error))?;
         }
         let answers = served.as_ref().err().is_none_or(|error| error.outcome == Some(Outcome::Ok));
         let ending = Ending {
@@ -60,12 +54,10 @@ impl TestRun<'_> {
             core,
             has_recovered: failures.is_empty(),
             answers,
-            is_healed: last_heal.is_some(),
         };
         let unfinished = self.actors.finish(ending).await?;
         failures.extend(unfinished.failures);
         progress.gaps.extend(unfinished.gaps);
-        progress.retries.extend(unfinished.retries);
         let is_healed = progress.faults.iter().all(|fault| fault.started.is_none() || fault.healed.is_some());
         if failures.is_empty() {
             tokio::select! {
@@ -85,7 +77,7 @@ impl TestRun<'_> {
             failures.extend(comparison.failure);
         }
         progress.own_check = self.own_check(clients, served.is_ok() && failures.is_empty()).await?;
-        if failures.is_empty() && self.kind.shows_service() {
+        if failures.is_empty() {
             tokio::select! {
                 biased;
                 () = told(&self.interrupt) => {}

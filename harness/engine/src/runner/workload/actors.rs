@@ -85,14 +85,15 @@ pub(crate) trait Actors: Send + Sync {
     /// Performs operations under faults. Returns the generator, and the first process number that was not used.
     fn work<'a>(&'a self, work: Work<'a>) -> BoxFuture<'a, io::Result<(Box<dyn Generator>, ProcessId)>>;
 
-    /// Awaits these requests under load, if that has to happen before `finish`. Clients do it after their final reads.
-    fn retry_requests<'a>(
+    /// Repeats the commands that have stopped working, and awaits these requests under their load. `is_healed` says whether
+    /// each fault is shown to be undone.
+    fn retry<'a>(
         &'a self,
         _clients: &'a Clients,
-        _next_process: &'a mut ProcessId,
-        _requests: BoxFuture<'a, Vec<Retry>>,
+        _is_healed: bool,
+        requests: BoxFuture<'a, Vec<Retry>>,
     ) -> BoxFuture<'a, io::Result<Vec<Retry>>> {
-        Box::pin(async { Ok(Vec::new()) })
+        Box::pin(async { Ok(requests.await) })
     }
 
     /// Performs the operations after the faults.
@@ -151,8 +152,6 @@ pub(crate) struct Ending<'a> {
     pub has_recovered: bool,
     /// Whether the core answers, even if it drops writes.
     pub answers: bool,
-    /// Whether each fault is shown to be undone.
-    pub is_healed: bool,
 }
 
 /// The nodes that must serve after the faults have been healed.
@@ -170,5 +169,4 @@ pub(crate) struct Unfinished {
     /// Sentences about those that fail the recovery limit.
     pub failures: Vec<String>,
     pub gaps: Vec<Gap>,
-    pub retries: Vec<Retry>,
 }

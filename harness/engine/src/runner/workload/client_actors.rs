@@ -124,10 +124,6 @@ impl ClientActors<'_> {
         let read = comeback::read_finally(cluster, &clients, &leaders, (&reads, next_process), interrupt).await;
         let shortfalls = read.map_err(|error| RunError::of_clients(run, error))?;
         let remark = |sentence| Gap::remark(GapKind::Operations, sentence, false);
-        Ok(Unfinished {
-            failures: shortfalls.failures,
-            gaps: shortfalls.remarks.into_iter().map(remark).collect(),
-            retries: Vec::new(),
-        })
+        Ok(Unfinished { failures: shortfalls.failures, gaps: shortfalls.remarks.into_iter().map(remark).collect() })
     }
 }

@@ -16,7 +16,6 @@ use crate::{
 use std::{
     collections::{BTreeMap, BTreeSet},
     mem,
-    pin::pin,
     sync::Arc,
     time::{Duration, Instant},
 };
@@ -102,9 +101,10 @@ impl TestRun<'_> {
         generator: Box<dyn Generator>,
         faults: &[Fault],
     ) -> Result<Vec<Retry>, RunError> {
-        let mut requests = pin!(self.retry_requests(faults, clients.clock));
+        let mut requests = Box::pin(self.retry_requests(faults, clients.clock));
         if !self.test.has_probes() || !self.test.demands_service() {
-            return Ok(requests.await);
+            let retried = self.actors.retry(clients, self.last_heal(faults).is_some(), requests).await;
+            return retried.map_err(|error| self.history_error(error));
         }
         let history = clients.history.so_far();
         let last_process = history.iter().map(|it| it.process).max().unwrap_or(0);

@@ -81,32 +81,39 @@ impl Actors for CommandRunner<'_> {
         })
     }
 
-    fn retry_requests<'a>(
+    fn retry<'a>(
         &'a self,
         clients: &'a Clients,
-        next_process: &'a mut ProcessId,
+        is_healed: bool,
         requests: BoxFuture<'a, Vec<Retry>>,
     ) -> BoxFuture<'a, io::Result<Vec<Retry>>> {
-        Box::pin(async move { Load::new(self, clients, *next_process).beside(requests, next_process).await })
+        Box::pin(async move {
+            let test = self.cluster.test();
+            // A walk has replaced the data, and after a violation the user needs the data as it is.
+            if test.walk.is_some() || lock(&self.state).has_failed && test.abilities_to_repeat.is_empty() {
+                return Ok(Vec::new());
+            }
+            let mut process = clients.history.so_far().iter().map(|it| it.process + 1).max().unwrap_or(0);
+            let mut retries = self.retry_commands(clients, &mut process, is_healed).await?;
+            retries.extend(Load::new(self, clients, process).beside(requests, &mut process).await?);
+            Ok(retries)
+        })
     }
 
     fn finish<'a>(&'a self, ending: Ending<'a>) -> BoxFuture<'a, Result<Unfinished, RunError>> {
-        let Ending { clients, next_process, core, has_recovered, is_healed, .. } = ending;
+        let Ending { clients, next_process, core, has_recovered, .. } = ending;
         Box::pin(async move {
             if !has_recovered || *self.interrupt.borrow() {
                 return Ok(Unfinished::default());
             }
-            let mut process = next_process;
-            // The last checks may rely on being the last commands.
-            let retries = self.retry(clients, &mut process, is_healed).await.map_err(|error| self.run_error(error))?;
-            let last = self.last_commands();
+            let (mut process, last) = (next_process, self.last_commands());
             self.run_each(&last, clients, &mut process, &core.names).await.map_err(|error| self.run_error(error))?;
             let failures = exits::hangs(&lock(&self.state).ends);
             let gaps = Vec::from_iter(self.await_children().await);
             if let Some(walk) = self.cluster.test().walk.as_ref().filter(|_| failures.is_empty()) {
                 self.walk(walk, clients, &mut process).await.map_err(|error| self.run_error(error))?;
             }
-            Ok(Unfinished { failures, gaps, retries })
+            Ok(Unfinished { failures, gaps })
         })
     }
 

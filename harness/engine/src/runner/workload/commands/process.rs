@@ -121,7 +121,14 @@ impl CommandRunner<'_> {
             true => Source { node: Some(node.to_owned()), name: format!("{node}: {name}") },
             false => Source { node: None, name: name.to_owned() },
         };
-        let assertions = cluster.assertions().map(|all| all.direct(&mut command, source));
+        let assertions = if self.follows_checks() {
+            command
+                .env("ANTITHESIS_OUTPUT_DIR", &self.folder)
+                .env("ANTITHESIS_SDK_LOCAL_OUTPUT", self.folder.join("sdk.jsonl"));
+            None
+        } else {
+            cluster.assertions().map(|all| all.direct(&mut command, source))
+        };
         let (before, begun) = (self.node_state(place, node), cluster.now());
         let spawned = if is_on_node {
             cluster.spawn_on(node, command)
@@ -200,7 +207,7 @@ impl Started<'_> {
             &output.text[output.text.floor_char_boundary(output.text.len().saturating_sub(OUTPUT_BYTES as usize))..];
         let mut finished = self.finished(status, cut.filter(|_| is_killed(status)), text, output.last_words.clone());
         self.judge_tests(&mut finished, status, &output);
-        self.note_result(&finished, &output.last_words);
+        self.note_result(&mut finished, &output.last_words);
         self.keep_output(text, finished.completion.outcome, finished.completion.error.as_deref().unwrap_or("ok"))?;
         match self.group.exists() {
             true => lock(&self.runner.state).left_behind.push(self.group),

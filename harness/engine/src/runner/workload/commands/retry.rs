@@ -9,9 +9,9 @@ use crate::{
     runner::{Clients, recovery::retry::Tries},
     test::{
         Ability,
-        CommandKind::{self, Anytime, Parallel, Serial},
+        CommandKind::{self, Anytime, Eventually, Finally, Parallel, Serial},
     },
-    verdict::{Manner, Retry, RetryOutcome},
+    verdict::{Manner, Retry, RetryOutcome, Rule},
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -63,7 +63,11 @@ impl Failing {
 }
 
 impl Started<'_> {
-    pub(super) fn note_result(&self, finished: &Finished, last_words: &[String]) {
+    pub(super) fn note_result(&self, finished: &mut Finished, last_words: &[String]) {
+        let follows_checks = self.runner.follows_checks();
+        if follows_checks && finished.completion.outcome == Outcome::Fail {
+            finished.excuse(Rule::Retried);
+        }
         let mut state = lock(&self.runner.state);
         let (status, facts) = match &finished.failure {
             Some(failure) if finished.completion.outcome != Outcome::Ok => failure,
@@ -74,7 +78,7 @@ impl Started<'_> {
         } else if matches!(facts.manner, Manner::Hang | Manner::Deadlock) {
             state.failing.hung.insert(self.name.clone());
             state.failing.note(self, None, Some(status.clone()));
-        } else if facts.is_expected() || state.succeeded.contains(&self.name) {
+        } else if facts.is_expected() || follows_checks || state.succeeded.contains(&self.name) {
             let said = crash::cause_given(last_words, &facts.exit.map(crash::status_name).unwrap_or_default());
             let error = said.lines().next().unwrap_or(status);
             state.failing.note(self, None, Some(error.to_owned()));
@@ -83,7 +87,7 @@ impl Started<'_> {
 }
 
 impl CommandRunner<'_> {
-    pub(super) async fn retry(
+    pub(super) async fn retry_commands(
         &self,
         clients: &Clients,
         process: &mut ProcessId,
@@ -116,8 +120,13 @@ impl CommandRunner<'_> {
         Ok(retried.into_iter().collect::<io::Result<Vec<_>>>()?.concat())
     }
 
+    /// Returns whether the commands that run now follow checks that may rely on being the last.
+    pub(super) fn follows_checks(&self) -> bool {
+        self.is_retrying.load(Relaxed) && !self.commands.of(&[Finally, Eventually]).is_empty()
+    }
+
     fn due(&self) -> Vec<Retry> {
-        // A fault stops the commands so that the checks see the store as it has left it.
+        // A fault stops the commands to leave the store as it is.
         if self.cluster.activity.are_commands_stopped.load(Relaxed) || !self.has_had_faults() {
             return Vec::new();
         }

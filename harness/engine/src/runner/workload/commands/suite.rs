@@ -131,7 +131,7 @@ impl Started<'_> {
         if finished.completion.outcome == Outcome::Ok && tests.iter().any(TestCase::has_failed) {
             // The script has hidden the exit code of its runner.
             finished.failure = Some(("a test failed".to_owned(), EndFacts::new(Manner::Exit, [])));
-            finished.excuse();
+            finished.excuse(Rule::Expected);
         }
         let State { suites, failing, .. } = &mut *lock(&self.runner.state);
         if let Some(doubt) = findings.doubt {
@@ -205,7 +205,9 @@ impl Started<'_> {
     }
 
     fn judge_errors(&self, finished: &mut Finished, errors: Vec<Error>, last_words: &[String]) {
-        let Some(error) = errors.into_iter().find(|error| !self.expects(error)) else { return finished.excuse() };
+        let Some(error) = errors.into_iter().find(|error| !self.expects(error)) else {
+            return finished.excuse(Rule::Expected);
+        };
         // The verdict might quote the expected error otherwise.
         let has_exited = finished.failure.as_ref().is_some_and(|(_, facts)| facts.manner == Manner::Exit);
         if has_exited && last_words.iter().any(|line| self.is_listed(line)) {
@@ -274,11 +276,11 @@ impl Finished {
         self.failure.iter_mut().for_each(|(_, facts)| facts.failed_tests.clone_from(&tests));
     }
 
-    fn excuse(&mut self) {
+    pub(super) fn excuse(&mut self, rule: Rule) {
         let Some((status, facts)) = &mut self.failure else { return };
-        facts.conditions.insert(Rule::Expected);
+        facts.conditions.insert(rule);
         if facts.excuse().is_some() {
-            let error = Some(format!("it ended {} ({status})", Rule::Expected.condition()));
+            let error = Some(format!("it ended {} ({status})", rule.condition()));
             self.completion = Completion { outcome: Outcome::Info, value: serde_json::Value::Null, error, found: None };
         }
     }
