@@ -63,7 +63,7 @@ def leases(flaw):
         holder = holder if now < end else None
         if kind == "read":
             return {"value": holder}
-        if holder != (None if kind == "grant" else request["holder"]) and flaw != "shares":
+        if holder != (None if kind == "grant" else request["holder"]) and (kind, flaw) != ("grant", "shares"):
             return MISMATCH
         if kind == "grant" or flaw != "ignores renewals":
             longer = {"is late": 1.5, "never ends": 1000}.get(flaw, 0)
