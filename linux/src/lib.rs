@@ -10,6 +10,7 @@ pub mod cpu;
 pub mod forked;
 pub mod interface;
 pub mod packet;
+#[doc(hidden)]
 pub mod pidfd;
 pub mod process;
 pub mod seccomp;

@@ -28,6 +28,7 @@ mod power;
 pub mod program;
 pub mod threads;
 pub mod view;
+#[doc(hidden)]
 pub mod warnings;
 pub mod world;
 
