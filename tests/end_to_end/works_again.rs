@@ -1,4 +1,4 @@
-//! What has worked must work again after the faults: operations, drivers, their tests, actions and changes of the members.
+//! Operations, drivers, their tests, actions and changes of the members must work again after the faults.
 
 use super::{commands::machine, small_system::SmallSystem};
 

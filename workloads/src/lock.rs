@@ -9,7 +9,7 @@
 //! has no time-to-live. Such a lock is retired. No other process releases it, so a release that is executed late never
 //! frees the lock of another holder.
 //!
-//! The system does not know who holds a lock. So the release that it must refuse is that of a lock that nobody acquires.
+//! The system does not know who holds a lock. So clients test a refusal by releasing a lock that they never acquire.
 
 mod fencing;
 
@@ -71,7 +71,7 @@ struct LockGenerator {
     keys: Keys,
     /// The lock that each process holds.
     held: BTreeMap<ProcessId, Held>,
-    /// The lock that nobody acquires, from its first release on.
+    /// The lock that clients release but never acquire. Its first release sets this field.
     unused: Option<String>,
     /// Even a short run needs an attempt to acquire a lock that is held.
     has_contended: bool,

@@ -45,7 +45,7 @@ pub(crate) struct Unanswered {
     pub error: String,
 }
 
-/// What the next round takes over for each [`Reader`], by its home.
+/// Keeps the clients and the slowest read of each node for the next round.
 #[derive(Default)]
 pub(crate) struct Sessions(Mutex<BTreeMap<Option<usize>, Session>>);
 

@@ -1,4 +1,4 @@
-//! What has worked must work again: whatever has failed at its last try is repeated after the faults. `operations` does that for
+//! After the faults, the runner repeats each kind of work whose last try has failed. `operations` does that for
 //! clients, `requests` for actions and changes of the members, and `workload/commands/retry` for drivers.
 
 mod operations;

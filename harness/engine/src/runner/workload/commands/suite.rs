@@ -98,7 +98,6 @@ fn runs_under_faults(name: &str) -> bool {
     CommandKind::is(name, CommandKind::DRIVERS) || CommandKind::is(name, &[CommandKind::Anytime])
 }
 
-/// What the failed tests of a command show.
 #[derive(Default)]
 struct Findings {
     unexpected: Vec<FailedTest>,
