@@ -1,7 +1,7 @@
 //! The lease workload: clients compete for leases on a few keys, and read who holds them. A holder usually renews its lease in
 //! good time, and sometimes at the last moment or too late.
 //!
-//! The system must refuse the grant of a key that is held, and the renewal of a lease that has ended or was never granted.
+//! The system must refuse the grant of a key that is held, and the renewal of a lease that has ended.
 
 use rand::{RngExt, rngs::Xoshiro256PlusPlus};
 use serde_json::{Value, json};
@@ -17,7 +17,7 @@ use whitewater_model::{
 const KEYS: [&str; 5] = ["k1", "k2", "k3", "k4", "k5"];
 /// The leases on this key are short, and are renewed only after a read has shown their end. No client competes for it meanwhile.
 const LAPSING: usize = 4;
-/// The share of renewals by others among the requests for a key that is held.
+/// The share of renewals by former holders among the requests for a key that is held.
 const WRONG_RENEWALS: f64 = 0.1;
 /// Many systems take only whole seconds.
 const TTL_S_MAX: u64 = 3;
@@ -63,7 +63,7 @@ struct Clients {
     renewals: [Option<Renewal>; KEYS.len()],
     /// The last lease on each key that has ended.
     former: [Option<Value>; KEYS.len()],
-    /// Requests that must be refused. They come first, so that even a short run has some.
+    /// Requests that must be refused, or that prepare one. They come first, so that even a short run has some.
     urgent: Vec<Invocation>,
     has_granted: bool,
     /// Even a short run needs a renewal.
@@ -82,12 +82,9 @@ impl Clients {
         json!([KEYS[slot], [self.holder, 1000 * ttl_s]])
     }
 
-    fn wrong_renewal(&mut self, slot: usize) -> Invocation {
-        let lease = match &self.former[slot] {
-            Some(former) if self.rng.random_ratio(3, 4) => former.clone(),
-            _ => self.new_lease(slot),
-        };
-        Invocation::new("renew", lease)
+    /// A holder that never had a lease would not do: a client may look up the ID that its grant has returned.
+    fn wrong_renewal(&self, slot: usize) -> Invocation {
+        self.former[slot].clone().map_or_else(|| read(KEYS[slot]), |former| Invocation::new("renew", former))
     }
 
     fn plan_renewal(&mut self, slot: usize, value: &Value, now_ns: u64) {
@@ -133,7 +130,7 @@ impl Generator for Clients {
                 self.plan_renewal(slot, value, *time);
                 if !self.has_granted {
                     self.has_granted = true;
-                    self.urgent = vec![self.wrong_renewal(slot), Invocation::new("grant", self.new_lease(slot))];
+                    self.urgent = [LAPSING, slot].map(|slot| Invocation::new("grant", self.new_lease(slot))).into();
                 } else if slot == LAPSING
                     && let Some(former) = self.former[slot].clone()
                 {
