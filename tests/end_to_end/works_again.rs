@@ -61,6 +61,46 @@ echo "<testsuite><testcase name='one'/><testcase name='two'>$result</testcase></
 }
 
 #[test]
+#[ignore = "needs a sandbox and Python"]
+fn an_operation_that_each_node_has_served_has_to_work_at_each() {
+    let refusing = |condition| {
+        let server = format!(
+            "store, refuses = through_n1(on_disk()), {condition}
+serve(lambda it: error(11, 'no route') if it['type'] == 'add' and refuses else store(it))"
+        );
+        SmallSystem::new(&server).faults(&[&KILL.replace("n1", "n2")])
+    };
+    let options = format!("{OPTIONS} --workload set --nodes 2 --rate 60");
+    let said = refusing("is_restarted()").simulate(&options, 3);
+    assert!(said.contains("the operation `add` at n2 did not work again"), "{said}");
+    refusing("NAME == 'n2'").simulate(&options, 0);
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_success_counts_only_after_the_last_fault_and_with_the_usual_tests() {
+    let slow = "[ ! -e /tmp/broken ] || { echo Refused; exit 1; }; sleep 3";
+    for driver in [slow, "[ ! -e /tmp/broken ] || echo 'OK (skipped=1)'"] {
+        assert_ends(&broken_for(999, "", driver), "", 3, "serial_driver_a did not work again");
+        assert_ends(&broken_for(4, "", driver), "", 0, "VALID");
+    }
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_digest_has_to_change_again_after_a_fault() {
+    let with = |script| {
+        SmallSystem::new("is_restarted() and open('restarted', 'w')\nserve(through_n1(on_disk(folder='.')))")
+            .node(&format!("digest = ['sh', '-c', '{script}']"))
+            .faults(&[KILL])
+    };
+    let options = format!("{OPTIONS} --workload set --nodes 2 --rate 40");
+    let said = with("[ -e restarted ] && echo ERR || cksum log").simulate(&options, 4);
+    assert!(said.contains("stopped changing after a fault"), "{said}");
+    with("cksum log").simulate(&options, 0);
+}
+
+#[test]
 #[ignore = "needs a sandbox"]
 fn a_retry_neither_hides_a_loss_nor_is_accused_of_what_the_last_check_did() {
     let driver = "[ ! -e /tmp/closed ] || exit 7\n[ ! -e /tmp/broken ] || { : >/tmp/lost; echo Refused; exit 1; }; rm -f /tmp/lost";
@@ -108,6 +148,7 @@ fn a_control_run_decides_whether_an_action_can_be_repeated() {
     assert_ends(&with(999, "[ ! -e /tmp/broken ]"), "", 3, "the action a did not work again");
     assert_ends(&with(4, "[ ! -e /tmp/broken ]"), "", 0, "it is repeated at the end");
     assert_ends(&with(0, "mkdir /tmp/once"), "", 0, "cannot be repeated without faults either");
+    assert_ends(&with(0, "true").faults(&[&early, KILL]), "", 0, "the action a was not tried after the last fault");
 }
 
 #[test]

@@ -229,6 +229,7 @@ impl<'a> Expected<'a> {
         let (verdict, violated) = (self.results.verdict, Vec::from_iter(BTreeSet::from_iter(named)).join(", "));
         match Exit::of(self.results) {
             Exit::Gate if !violated.is_empty() => format!("a missed limit ({violated})"),
+            Exit::Gate => "a missed limit".to_owned(),
             _ if !violated.is_empty() => format!("{verdict} ({violated})"),
             Exit::Valid | Exit::Violation | Exit::Interrupted => verdict.to_string(),
             exit => format!("{verdict} with exit code {} ({})", exit.code(), exit.meaning()),

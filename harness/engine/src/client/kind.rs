@@ -1,6 +1,7 @@
 //! The kinds of operations that a workload asks for, and that a system offers.
 
 use super::DataType;
+use crate::history::{Operation, Outcome};
 
 /// `docs/client-protocol.md` has the values of the operations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,6 +33,12 @@ impl OperationKind {
             OperationKind::Lease => &["grant", "renew"],
             OperationKind::Jobs => &["submit", "take", "ack"],
         }
+    }
+
+    /// Returns a conditional function that can succeed, to judge by the last read.
+    pub(crate) fn due_function(self, history: &[Operation]) -> Option<&'static str> {
+        let last = history.iter().rfind(|it| it.f == "read" && it.outcome == Outcome::Ok)?;
+        (matches!(self, OperationKind::Lease) && last.output[1].is_null()).then_some("grant")
     }
 
     /// Returns the functions that a system has to refuse if their condition does not hold.

@@ -28,6 +28,7 @@ pub(crate) struct Activity {
     pub is_quiet: watch::Sender<bool>,
     /// The number of faults that have begun, and are not undone yet.
     pub faults: watch::Sender<usize>,
+    last_fault: watch::Sender<Option<Instant>>,
     last_heal: watch::Sender<Option<Instant>>,
     /// Whether a fault is over, but could not be undone or was left in place.
     has_lasting_fault: AtomicBool,
@@ -71,6 +72,19 @@ impl ExtraOperations {
 }
 
 impl Activity {
+    pub fn begin_fault(&self, now: Instant) {
+        self.last_fault.send_replace(Some(now));
+        self.faults.send_modify(|faults| *faults += 1);
+    }
+
+    pub fn has_fault_after(&self, time: Instant) -> bool {
+        *self.last_fault.borrow() > Some(time)
+    }
+
+    pub async fn await_heal(&self) {
+        let _never_closed = self.last_heal.subscribe().changed().await;
+    }
+
     pub fn end_fault(&self, now: Instant, is_undone: bool) {
         self.has_lasting_fault.fetch_or(!is_undone, Relaxed);
         self.last_heal.send_replace(Some(now));

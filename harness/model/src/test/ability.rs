@@ -7,8 +7,8 @@ use std::fmt;
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Ability {
-    /// Transactions that only read do not stand for those that write.
-    Operation { function: String, only_reads: bool },
+    /// Transactions that only read do not stand for those that write. Without a node, a success at any node counts.
+    Operation { function: String, only_reads: bool, node: Option<String> },
     /// A file of `--commands`, or a test that it reports. It has a node if it runs on one.
     Command { name: String, test: Option<String>, node: Option<String> },
     /// A fault that the system carries out itself: an action, or a change of the members.
@@ -29,6 +29,7 @@ impl Ability {
 impl fmt::Display for Ability {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Ability::Operation { function, node: Some(node), .. } => write!(f, "the operation `{function}` at {node}"),
             Ability::Operation { function, .. } => write!(f, "the operation `{function}`"),
             Ability::Request { action: Some(action), .. } => write!(f, "the action {action}"),
             Ability::Request { nemesis, kind, .. } => write!(f, "the change `{nemesis} {kind}`"),

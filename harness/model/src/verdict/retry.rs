@@ -4,7 +4,7 @@ use super::{Accusation, Evidence, Gap, GapKind, Identity, Topic, Weight};
 use crate::{symptom::RECOVERY, test::Ability};
 use serde::{Deserialize, Serialize};
 
-/// Something whose last try had failed when the workload was over.
+/// Something that had not worked again when the workload was over.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Retry {
     pub ability: Ability,
@@ -27,19 +27,32 @@ pub enum RetryOutcome {
     NotHealed,
     /// The workload has not come to it again, or too seldom.
     NotTried,
+    /// A repetition would have changed data that the test or the user has to examine.
+    Withheld,
+    /// A request has worked only at another node. It may need the leader.
+    WorkedElsewhere,
+    /// A request has not failed, but a fault has come after its last try. The user may want no further one.
+    NotRequested,
 }
 
 impl Retry {
     fn gap(&self) -> Option<Gap> {
+        let kind = GapKind::Skipped { topic: Topic::NotWorkingAgain { key: self.ability.key() } };
         let (weight, reason) = match self.outcome {
             RetryOutcome::Worked | RetryOutcome::Failed => return None,
             RetryOutcome::Suspect => (Weight::ProvesNothing, "no control run has shown whether it has to"),
             RetryOutcome::NotRepeatable => (Weight::Remark, "it cannot be repeated without faults either"),
             RetryOutcome::NotHealed => (Weight::Remark, "a fault was not undone"),
             RetryOutcome::NotTried => (Weight::Remark, "it was tried too seldom"),
+            RetryOutcome::Withheld => (Weight::Remark, "it was not repeated, so that the data stays as it was"),
+            RetryOutcome::WorkedElsewhere => (Weight::Remark, "it worked at another node"),
+            RetryOutcome::NotRequested => {
+                let sentence = format!("{} was not tried after the last fault", self.ability);
+                return Some(Gap::new(kind, Weight::Remark, sentence));
+            }
         };
         let sentence = format!("{} did not work at the end ({}), but {reason}", self.ability, self.error);
-        Some(Gap::new(GapKind::Skipped { topic: Topic::NotWorkingAgain { key: self.ability.key() } }, weight, sentence))
+        Some(Gap::new(kind, weight, sentence))
     }
 
     fn accusation(&self) -> Accusation {

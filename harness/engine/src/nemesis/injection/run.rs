@@ -194,7 +194,7 @@ impl<'a> NemesisContext<'a> {
             self.resolve_names(&mut planned).await;
             trap = Some(self.await_message(&mut planned, fault).await?);
         }
-        activity.faults.send_modify(|faults| *faults += 1);
+        activity.begin_fault(self.cluster.now());
         if !planned.kind.needs.starts_programs() {
             self.cluster.note_fault();
         }

@@ -87,7 +87,7 @@ async fn await_agreement(cluster: &Cluster, clients: &Clients, earlier: &Digests
         let is_late = cluster.now() > deadline;
         round = round.next(cluster, clients, nodes).await;
         match replicas::compare(&round.replicas, recovery.as_nanos() as u64) {
-            Agreement::Equal if round.errors.is_empty() => return equal(cluster, &round.replicas, earlier),
+            Agreement::Equal if round.errors.is_empty() => return equal(cluster, clients, &round.replicas, earlier),
             Agreement::Diverged(pair) => return diverged(pair, &round.replicas, clients),
             _ if round.is_unsupported => return undecided(cluster, &round.errors[0]),
             _ if !is_late => cluster.sleep(pause).await,
@@ -147,7 +147,7 @@ fn not_compared(cluster: &Cluster, reason: &str) -> Comparison {
     Comparison { gap: Some(Gap::not_judged(replicas::NAME, reason)), ..Comparison::default() }
 }
 
-fn equal(cluster: &Cluster, replicas: &[Replica], earlier: &Digests) -> Comparison {
+fn equal(cluster: &Cluster, clients: &Clients, replicas: &[Replica], earlier: &Digests) -> Comparison {
     let last = &replicas[0].entries;
     if !earlier.differ_from(last) {
         let Some(&example) = last.beyond(&Entries::default()).first() else {
@@ -157,6 +157,17 @@ fn equal(cluster: &Cluster, replicas: &[Replica], earlier: &Digests) -> Comparis
             let reason = format!("`digest` or `dump` never changed, so it may not show the data; it gave `{example}`");
             return not_compared(cluster, &reason);
         }
+    }
+    if earlier.are_stuck_at(last, clients) {
+        let example = last.beyond(&Entries::default()).first().copied().unwrap_or_default();
+        let reason = format!(
+            "`digest` or `dump` stopped changing after a fault, so it may not show the data; it gave `{example}`"
+        );
+        // A command may rightly write the same data again and again.
+        return match cluster.test().commands {
+            Some(_) => skipped(Topic::Replicas, &format!(": {reason}")),
+            None => not_compared(cluster, &reason),
+        };
     }
     let (nodes, entries) = (replicas.len() as u64, last.count() as u64);
     let summary = || format!("{nodes} nodes have the same data");

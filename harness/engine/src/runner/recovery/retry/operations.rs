@@ -15,6 +15,7 @@ use crate::{
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
+    iter::once,
     mem,
     sync::Arc,
     time::{Duration, Instant},
@@ -51,33 +52,72 @@ struct Failures {
     errors_while_serving: usize,
 }
 
-/// A `conditional` function has not worked if it only refuses what it has to refuse.
-fn tallies(operations: Vec<Operation>, conditional: &[&str]) -> BTreeMap<Ability, Tally> {
+/// Says which answers show that an operation works.
+struct Demands {
+    /// These functions have not worked if they only refuse what they have to refuse.
+    conditional: &'static [&'static str],
+    /// The final reads have shown that the condition of this one holds, so it must not be refused for ever.
+    due: Option<&'static str>,
+}
+
+/// Returns the abilities for which an operation counts: that of the cluster, and that of its node.
+fn abilities_of(operation: &Operation) -> impl Iterator<Item = Ability> {
+    let nodes = once(None).chain(operation.node.as_deref().map(|node| Some(node.to_owned())));
+    nodes.map(|node| Ability::Operation { function: operation.f.to_string(), only_reads: operation.only_reads(), node })
+}
+
+fn tallies(operations: &[Operation], demands: &Demands) -> BTreeMap<Ability, Tally> {
     let mut tallies = BTreeMap::<_, Tally>::new();
-    for operation in operations.into_iter().filter(|it| it.end_time.is_some()) {
-        let ability = Ability::Operation { function: operation.f.to_string(), only_reads: operation.only_reads() };
-        let node = || operation.node.as_deref().map(str::to_owned);
-        let tally = tallies.entry(ability).or_default();
-        tally.has_succeeded |= operation.outcome == Outcome::Ok;
-        if !is_served(&operation) {
-            tally.since.errors += 1;
-            tally.since.errors_while_serving += usize::from(tally.since.serving_nodes.contains(&node()));
-            tally.error = operation.error.as_deref().unwrap_or_default().to_owned();
-        } else if operation.outcome == Outcome::Ok || !conditional.contains(&&*operation.f) {
-            tally.last_success = Some(operation.call_time);
-            tally.since = Failures::default();
-        } else {
-            tally.since.mismatches += 1;
-            tally.since.serving_nodes.insert(node());
+    for operation in operations.iter().filter(|it| it.end_time.is_some()) {
+        for ability in abilities_of(operation) {
+            tallies.entry(ability).or_default().add(operation, demands);
         }
     }
     tallies
 }
 
+/// Returns whether several nodes served a function before the first fault, and none refused it. Then it needs no leader.
+fn worked_at_each_node(function: &str, only_reads: bool, history: &[Operation], first_fault: u64) -> bool {
+    let is_early = |it: &&Operation| {
+        it.f == function && it.only_reads() == only_reads && it.end_time.is_some_and(|end| end < first_fault)
+    };
+    let early = history.iter().filter(is_early);
+    let nodes = BTreeSet::from_iter(early.clone().map(|it| &it.node));
+    nodes.len() > 1 && early.clone().count() >= FAILURES_MIN && early.clone().all(is_served)
+}
+
+/// Returns the operations that have stopped working, each with its last error.
+fn stopped(history: &[Operation], demands: &Demands, faults: &[Fault]) -> Vec<(Ability, String)> {
+    let first_fault = faults.iter().filter_map(|fault| fault.started).min().unwrap_or(0);
+    let last_heal = faults.iter().filter_map(|fault| fault.healed).max().unwrap_or(0);
+    let mut tallies = tallies(history, demands);
+    tallies.retain(|ability, tally| match ability {
+        _ if !tally.has_succeeded => false,
+        Ability::Operation { function, only_reads, node: Some(_) } => {
+            tally.since.errors >= FAILURES_MIN && worked_at_each_node(function, *only_reads, history, first_fault)
+        }
+        _ if tally.last_success >= Some(last_heal) => tally.since.errors >= FAILURES_MIN,
+        _ => tally.since.errors > 0,
+    });
+    tallies.into_iter().map(|(ability, tally)| (ability, tally.error)).collect()
+}
+
 impl Tally {
-    fn has_stopped_working(&self, last_heal: u64) -> bool {
-        let errors_min = if self.last_success >= Some(last_heal) { FAILURES_MIN } else { 1 };
-        self.has_succeeded && self.since.errors >= errors_min
+    fn add(&mut self, operation: &Operation, demands: &Demands) {
+        let node = || operation.node.as_deref().map(str::to_owned);
+        let is_ok = operation.outcome == Outcome::Ok;
+        self.has_succeeded |= is_ok;
+        if !is_served(operation) || !is_ok && demands.due == Some(&*operation.f) {
+            self.since.errors += 1;
+            self.since.errors_while_serving += usize::from(self.since.serving_nodes.contains(&node()));
+            self.error = operation.error.as_deref().unwrap_or_default().to_owned();
+        } else if is_ok || !demands.conditional.contains(&&*operation.f) {
+            self.last_success = Some(operation.call_time);
+            self.since = Failures::default();
+        } else {
+            self.since.mismatches += 1;
+            self.since.serving_nodes.insert(node());
+        }
     }
 
     fn outcome(&self) -> RetryOutcome {
@@ -109,11 +149,14 @@ impl TestRun<'_> {
         let history = clients.history.so_far();
         let last_process = history.iter().map(|it| it.process).max().unwrap_or(0);
         let last_heal = self.last_heal(faults);
-        let mut stopped = tallies(history, self.workload.conditional_functions());
-        stopped.retain(|_, tally| tally.has_stopped_working(last_heal.unwrap_or(0)));
+        let demands = Demands {
+            conditional: self.workload.conditional_functions(),
+            due: self.workload.kind().due_function(&history),
+        };
+        let stopped = stopped(&history, &demands, faults);
+        drop(history);
         let outcome = if last_heal.is_some() { RetryOutcome::NotTried } else { RetryOutcome::NotHealed };
-        let mut retries =
-            Vec::from_iter(stopped.into_iter().map(|(ability, it)| Retry { ability, outcome, error: it.error }));
+        let mut retries = Vec::from_iter(stopped.into_iter().map(|(ability, error)| Retry { ability, outcome, error }));
         if last_heal.is_none() {
             return Ok([retries, requests.await].concat());
         }
@@ -127,7 +170,7 @@ impl TestRun<'_> {
         let first = (last_process + 1).next_multiple_of(clients.concurrency * clients.homes as u64);
         let generator = Box::new(Stagger::new(Hurried(generator), RATE, self.test.seed));
         let all = async {
-            self.await_outcomes(&clients, &mut retries).await;
+            self.await_outcomes(&clients, &demands, &mut retries).await;
             retries.extend(requests.await);
         };
         let activity = Activity::default();
@@ -165,11 +208,11 @@ impl TestRun<'_> {
         })
     }
 
-    async fn await_outcomes(&self, clients: &Clients, retries: &mut [Retry]) {
+    async fn await_outcomes(&self, clients: &Clients, demands: &Demands, retries: &mut [Retry]) {
         let begun = Instant::now();
         while retries.iter().any(|it| it.outcome != RetryOutcome::Worked) {
             sleep(POLL.max(begun.elapsed() / 10)).await;
-            let tallies = tallies(clients.history.so_far(), self.workload.conditional_functions());
+            let tallies = tallies(&clients.history.so_far(), demands);
             let mut needs_more_tries = false;
             for retry in &mut *retries {
                 let Some(tally) = tallies.get(&retry.ability) else { continue };

@@ -27,19 +27,40 @@ fn action_of(fault: &Fault) -> Option<&str> {
     fault.parameters.get(ACTION.name)?.as_str()
 }
 
-/// Returns the last fault of each kind of request if it has failed, and whether an earlier one has worked. All changes of
-/// the members are one kind, because each adds a node and removes one.
-fn last_failures(faults: &[Fault]) -> Vec<(&Fault, bool)> {
-    let mut last = BTreeMap::new();
+fn ability_of(fault: &Fault) -> Ability {
+    let action = action_of(fault).map(str::to_owned);
+    Ability::Request { nemesis: fault.nemesis.clone(), kind: fault.kind.clone(), action }
+}
+
+fn need_of_request(fault: &Fault) -> Option<Need> {
+    Some(FaultKind::of(fault)?.needs).filter(|need| matches!(need, Need::Members | Need::Transfer | Need::Actions))
+}
+
+/// Returns the tries of each kind of request, in order. All changes of the members are one kind, because each adds a node and
+/// removes one.
+fn tries_by_kind(faults: &[Fault]) -> Vec<Vec<&Fault>> {
+    let mut tries = BTreeMap::<_, Vec<_>>::new();
     let mut begun = Vec::from_iter(faults.iter().filter(|fault| fault.started.is_some()));
     begun.sort_by_key(|fault| fault.started);
     for fault in begun {
-        if let Some(need @ (Need::Members | Need::Transfer | Need::Actions)) = FaultKind::of(fault).map(|it| it.needs) {
-            let entry = last.entry((need as u8, action_of(fault))).or_insert((fault, false));
-            *entry = (fault, entry.1 || has_worked(fault));
+        if let Some(need) = need_of_request(fault) {
+            tries.entry((need as u8, action_of(fault))).or_default().push(fault);
         }
     }
-    last.into_values().filter(|(fault, _)| !has_worked(fault)).collect()
+    tries.into_values().collect()
+}
+
+/// Returns why the success of the last try does not show that a request works as it did before the faults.
+fn doubt(last: &Fault, tries: &[&Fault], faults: &[Fault]) -> Option<Retry> {
+    let ability = ability_of(last);
+    if faults.iter().any(|fault| need_of_request(fault).is_none() && fault.started > last.healed) {
+        return Some(Retry { ability, outcome: RetryOutcome::NotRequested, error: String::new() });
+    }
+    let successes = tries.iter().filter(|it| has_worked(it) && action_of(it).is_some());
+    let mut last_tries = successes.filter_map(|success| tries.iter().rfind(|it| it.nodes == success.nodes));
+    let failure = last_tries.find(|it| !has_worked(it))?;
+    let error = format!("at {}: {}", failure.nodes.join(", "), failure.evidence.note);
+    Some(Retry { ability, outcome: RetryOutcome::WorkedElsewhere, error })
 }
 
 impl TestRun<'_> {
@@ -50,11 +71,16 @@ impl TestRun<'_> {
         }
         let are_others_healed = self.last_heal(faults.iter().filter(|fault| !is_open_change(fault))).is_some();
         let mut retries = Vec::new();
-        for (fault, has_worked_before) in last_failures(faults) {
-            let action = action_of(fault).map(str::to_owned);
+        for tries in tries_by_kind(faults) {
+            let Some(&fault) = tries.last() else { continue };
+            if has_worked(fault) {
+                retries.extend(doubt(fault, &tries, faults));
+                continue;
+            }
+            let has_worked_before = tries.iter().any(|it| has_worked(it));
             // An action may work only once, and a system file may describe a change wrongly.
-            let is_repeatable = action.is_none() && (has_worked_before || self.test.system_file.is_none());
-            let ability = Ability::Request { nemesis: fault.nemesis.clone(), kind: fault.kind.clone(), action };
+            let is_repeatable = action_of(fault).is_none() && (has_worked_before || self.test.system_file.is_none());
+            let ability = ability_of(fault);
             let mut retry = Retry { ability, outcome: RetryOutcome::NotHealed, error: fault.evidence.note.clone() };
             if is_open_change(fault) && self.test.leave_broken {
                 continue;

@@ -91,7 +91,7 @@ impl Actors for CommandRunner<'_> {
             let test = self.cluster.test();
             // A walk has replaced the data, and after a violation the user needs the data as it is.
             if test.walk.is_some() || lock(&self.state).has_failed && test.abilities_to_repeat.is_empty() {
-                return Ok(Vec::new());
+                return Ok(self.withheld_retries());
             }
             let mut process = clients.history.so_far().iter().map(|it| it.process + 1).max().unwrap_or(0);
             let mut retries = self.retry_commands(clients, &mut process, is_healed).await?;

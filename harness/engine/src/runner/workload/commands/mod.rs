@@ -15,6 +15,7 @@ mod process;
 mod quiet;
 mod retry;
 mod suite;
+mod usual;
 mod walk;
 
 pub use exits::{check_commands, remarks_on_commands};

@@ -33,6 +33,8 @@ fn start_of(ability: &Ability) -> Option<Start<'_>> {
 pub(super) struct Failing {
     /// The end and the error of that failure.
     failures: BTreeMap<Ability, (Instant, String)>,
+    /// The start of the last success of each command.
+    successes: BTreeMap<Ability, Instant>,
     /// The commands that have run, and may run again.
     pub repeatable: BTreeSet<String>,
     /// Those that have failed without an excuse.
@@ -56,8 +58,14 @@ impl Failing {
         let ability = Ability::Command { name: started.name.clone(), test: test.map(str::to_owned), node };
         if let Some(error) = error {
             self.failures.insert(ability, (started.runner.cluster.now(), error));
-        } else if self.failures.get(&ability).is_some_and(|(failed, _)| *failed <= started.begun) {
+            return;
+        }
+        if self.failures.get(&ability).is_some_and(|(failed, _)| *failed <= started.begun) {
             self.failures.remove(&ability);
+        }
+        if test.is_none() {
+            let last = self.successes.entry(ability).or_insert(started.begun);
+            *last = started.begun.max(*last);
         }
     }
 }
@@ -94,6 +102,12 @@ impl CommandRunner<'_> {
         is_healed: bool,
     ) -> io::Result<Vec<Retry>> {
         let to_repeat = &self.cluster.test().abilities_to_repeat;
+        if self.cluster.activity.are_commands_stopped.load(Relaxed) && to_repeat.is_empty() {
+            return Ok(self.withheld_retries());
+        }
+        if is_healed {
+            self.doubt_early_successes();
+        }
         let mut retries = if to_repeat.is_empty() {
             self.due()
         } else {
@@ -125,9 +139,20 @@ impl CommandRunner<'_> {
         self.is_retrying.load(Relaxed) && !self.commands.of(&[Finally, Eventually]).is_empty()
     }
 
+    pub(super) fn withheld_retries(&self) -> Vec<Retry> {
+        self.due().into_iter().map(|retry| Retry { outcome: RetryOutcome::Withheld, ..retry }).collect()
+    }
+
+    /// A command that began before the last fault may have done all its work before it.
+    fn doubt_early_successes(&self) {
+        let Failing { successes, failures, .. } = &mut lock(&self.state).failing;
+        for (ability, begun) in successes.iter().filter(|(_, begun)| self.cluster.activity.has_fault_after(**begun)) {
+            failures.entry(ability.clone()).or_insert((*begun, "it has not run since the last fault".to_owned()));
+        }
+    }
+
     fn due(&self) -> Vec<Retry> {
-        // A fault stops the commands to leave the store as it is.
-        if self.cluster.activity.are_commands_stopped.load(Relaxed) || !self.has_had_faults() {
+        if !self.has_had_faults() {
             return Vec::new();
         }
         let failing = &lock(&self.state).failing;

@@ -6,6 +6,7 @@ use super::{
     errors::{self, Error, Judgement},
     junit::{self, Results, TestCase},
     process::{CommandOutput, Started},
+    usual::UsualTests,
 };
 use crate::{
     history::Outcome,
@@ -42,6 +43,8 @@ pub(super) struct Suites {
     excused: BTreeMap<String, BTreeSet<String>>,
     /// The commands that were excused, and have left an unreadable file.
     unfinished: BTreeSet<String>,
+    /// By the command, and by its node if it runs on one.
+    usual: BTreeMap<(String, Option<String>), UsualTests>,
 }
 
 impl Suites {
@@ -141,6 +144,13 @@ impl Started<'_> {
             *has_ever_passed |= test.has_passed();
             if *has_ever_passed && !test.is_todo {
                 failing.note(self, Some(&test.name), error_of(test, &tests));
+            }
+        }
+        if finished.completion.outcome == Outcome::Ok {
+            let node = self.place.is_on_node.then(|| self.node.to_owned());
+            if let Some(lack) = suites.usual.entry((self.name.clone(), node)).or_default().compare(&tests, &output.text)
+            {
+                failing.note(self, None, Some(lack));
             }
         }
         if finished.completion.outcome != Outcome::Fail {
