@@ -22,7 +22,8 @@ use std::{
 const PAUSES: [Duration; 2] = [Duration::from_millis(20), Duration::from_secs(5)];
 
 /// A digest is stuck if so many reads of it were equal, and so many updates have succeeded since the first of them.
-const STUCK_MIN: usize = 10;
+const READS_MIN: usize = 10;
+const UPDATES_MIN: usize = 5;
 
 /// The digests from before the end of the workload.
 #[derive(Default)]
@@ -48,11 +49,11 @@ impl Digests {
     /// Returns whether updates have stopped changing the digest, although the data is not back at its beginning.
     pub(super) fn are_stuck_at(&self, last: &Entries, clients: &Clients) -> bool {
         let Some(Constant { entries, since, reads }) = &self.constant else { return false };
-        if entries != last || *reads < STUCK_MIN || self.first.as_ref() == Some(last) {
+        if entries != last || *reads < READS_MIN || self.first.as_ref() == Some(last) {
             return false;
         }
         let updates = clients.history.so_far().into_iter().filter(|it| it.outcome == Outcome::Ok && !it.only_reads());
-        updates.filter(|it| clients.clock.instant(it.call_time) > *since).count() >= STUCK_MIN
+        updates.filter(|it| clients.clock.instant(it.call_time) > *since).count() >= UPDATES_MIN
     }
 
     /// Returns whether this read shows a change.

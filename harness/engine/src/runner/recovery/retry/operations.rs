@@ -8,6 +8,7 @@ use crate::{
     generator::{Generator, Next, Stagger},
     history::{Event, Fault, Operation, Outcome, ProcessId},
     lock,
+    outcome::TIMEOUT,
     runner::{Clients, RunError, recovery::service::patient, test_run::TestRun},
     store::HistoryWriter,
     test::Ability,
@@ -38,6 +39,8 @@ struct Tally {
     has_succeeded: bool,
     /// When the last one began that worked, in ns.
     last_success: Option<u64>,
+    /// When the last one began that had an error.
+    last_error: u64,
     since: Failures,
     error: String,
 }
@@ -45,6 +48,8 @@ struct Tally {
 #[derive(Default)]
 struct Failures {
     errors: usize,
+    /// Whether one of them was no timeout of an impatient client.
+    is_certain: bool,
     /// The answers that a condition does not hold, and the nodes that gave them.
     mismatches: usize,
     serving_nodes: BTreeSet<Option<String>>,
@@ -54,6 +59,7 @@ struct Failures {
 
 /// Says which answers show that an operation works.
 struct Demands {
+    recovery: Duration,
     /// These functions have not worked if they only refuse what they have to refuse.
     conditional: &'static [&'static str],
     /// The final reads have shown that the condition of this one holds, so it must not be refused for ever.
@@ -76,13 +82,11 @@ fn tallies(operations: &[Operation], demands: &Demands) -> BTreeMap<Ability, Tal
     tallies
 }
 
-/// Returns whether several nodes served a function before the first fault, and none refused it. Then it needs no leader.
+/// Returns whether several nodes served a function before the first fault, and none refused anything. Then it needs no leader.
 fn worked_at_each_node(function: &str, only_reads: bool, history: &[Operation], first_fault: u64) -> bool {
-    let is_early = |it: &&Operation| {
-        it.f == function && it.only_reads() == only_reads && it.end_time.is_some_and(|end| end < first_fault)
-    };
-    let early = history.iter().filter(is_early);
-    let nodes = BTreeSet::from_iter(early.clone().map(|it| &it.node));
+    let early = history.iter().filter(|it| it.end_time.is_some_and(|end| end < first_fault));
+    let own = early.clone().filter(|it| it.f == function && it.only_reads() == only_reads);
+    let nodes = BTreeSet::from_iter(own.map(|it| &it.node));
     nodes.len() > 1 && early.clone().count() >= FAILURES_MIN && early.clone().all(is_served)
 }
 
@@ -94,7 +98,9 @@ fn stopped(history: &[Operation], demands: &Demands, faults: &[Fault]) -> Vec<(A
     tallies.retain(|ability, tally| match ability {
         _ if !tally.has_succeeded => false,
         Ability::Operation { function, only_reads, node: Some(_) } => {
-            tally.since.errors >= FAILURES_MIN && worked_at_each_node(function, *only_reads, history, first_fault)
+            tally.since.errors > 1
+                && tally.last_error >= last_heal
+                && worked_at_each_node(function, *only_reads, history, first_fault)
         }
         _ if tally.last_success >= Some(last_heal) => tally.since.errors >= FAILURES_MIN,
         _ => tally.since.errors > 0,
@@ -108,6 +114,9 @@ impl Tally {
         let is_ok = operation.outcome == Outcome::Ok;
         self.has_succeeded |= is_ok;
         if !is_served(operation) || !is_ok && demands.due == Some(&*operation.f) {
+            let is_brief = Duration::from_nanos(operation.last_time() - operation.call_time) < demands.recovery;
+            self.since.is_certain |= !is_brief || operation.error.as_deref() != Some(TIMEOUT);
+            self.last_error = operation.call_time;
             self.since.errors += 1;
             self.since.errors_while_serving += usize::from(self.since.serving_nodes.contains(&node()));
             self.error = operation.error.as_deref().unwrap_or_default().to_owned();
@@ -125,7 +134,7 @@ impl Tally {
         let errors = if mismatches > 0 { errors_while_serving } else { errors };
         if self.last_success.is_some() || errors == 0 && mismatches >= MISMATCHES_MIN {
             RetryOutcome::Worked
-        } else if errors >= FAILURES_MIN {
+        } else if errors >= FAILURES_MIN && self.since.is_certain {
             RetryOutcome::Failed
         } else {
             RetryOutcome::NotTried
@@ -150,6 +159,7 @@ impl TestRun<'_> {
         let last_process = history.iter().map(|it| it.process).max().unwrap_or(0);
         let last_heal = self.last_heal(faults);
         let demands = Demands {
+            recovery: Duration::from_millis(self.test.recovery_ms),
             conditional: self.workload.conditional_functions(),
             due: self.workload.kind().due_function(&history),
         };
