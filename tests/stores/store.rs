@@ -134,7 +134,7 @@ impl Store {
             },
             page: if self.behaviour == Behaviour::Throttles { 1 } else { usize::MAX },
             repeats: if let Behaviour::Repeats(times) = self.behaviour { times } else { 0 },
-            lease_grace: if self.behaviour == Behaviour::EndsLeasesLate { 2 * LAG } else { Duration::ZERO },
+            lease_grace: if self.behaviour == Behaviour::EndsLeasesLate { LAG } else { Duration::ZERO },
             revives_leases: self.behaviour == Behaviour::RevivesLeases,
         }
     }
