@@ -14,6 +14,9 @@ use whitewater_search::series::Slice;
 pub struct TestCommandOptions {
     #[command(flatten)]
     pub test: Options,
+    /// Also print the statistics, and the result of each checker
+    #[arg(long)]
+    pub verbose: bool,
     /// How to print the verdict
     #[arg(long, value_name = "FORMAT", default_value = "human")]
     pub format: Format,
@@ -196,6 +199,9 @@ pub struct MergeOptions {
     /// For searches: where to make the folder `merged` with all findings
     #[arg(long, value_name = "DIR", default_value = "runs")]
     pub out: PathBuf,
+    /// For searches: also print the statistics, and the saved test of each finding
+    #[arg(long)]
+    pub verbose: bool,
     /// How to print the table
     #[arg(long, value_name = "FORMAT", default_value = "human")]
     pub format: Format,
@@ -316,6 +322,9 @@ pub struct ExplainOptions {
     /// Write the messages of the run to this file, for Wireshark
     #[arg(long, value_name = "FILE", conflicts_with_all = ["at", "key"])]
     pub capture: Option<PathBuf>,
+    /// Also print each replay, and the messages and file operations between the steps
+    #[arg(long)]
+    pub verbose: bool,
     /// How to print the explanation
     #[arg(long, value_name = "FORMAT", default_value = "human")]
     pub format: Format,
@@ -366,6 +375,9 @@ pub struct ReplayOptions {
     /// The folder for the new run folders [default: beside RUN]; the link `latest` does not change
     #[arg(long, value_name = "DIR")]
     pub out: Option<PathBuf>,
+    /// Print the faults of a deterministic replay while it runs
+    #[arg(long)]
+    pub verbose: bool,
 }
 
 /// Whom the faults of a replay hit.

@@ -141,13 +141,18 @@ pub fn in_row(fault: &Fault) -> &str {
 }
 
 /// Returns a description of a fault without repetitions, such as `partition halves: n1 n3 | n2 n4 n5` or `kill n2`.
-pub fn named(fault: &Fault) -> String {
+pub fn short_name(fault: &Fault) -> String {
     let Fault { nemesis, kind, summary, .. } = fault;
-    let name = match (summary.starts_with(nemesis.as_str()), kind == nemesis) {
+    match (summary.starts_with(nemesis.as_str()), kind == nemesis) {
         (true, _) => summary.clone(),
         (false, true) => format!("{nemesis}: {summary}"),
         (false, false) => format!("{nemesis} {kind}: {summary}"),
-    };
+    }
+}
+
+/// As [`short_name`], with the message for which the fault has waited.
+pub fn named(fault: &Fault) -> String {
+    let name = short_name(fault);
     match fault.parameters.get(Fault::MESSAGE).and_then(|message| message.as_str()) {
         Some(message) => format!("{name}, as {message}"),
         None => name,

@@ -90,6 +90,26 @@ pub fn coverage(situations: &[Situation]) -> (String, String) {
     (list(seen.collect()), list(unseen.collect()))
 }
 
+/// Returns the situations that never occurred, in one line of this width.
+pub fn untested(situations: &[Situation], width: usize) -> String {
+    let unseen = situations.iter().filter(|it| it.count == 0 && !matches!(it.kind(), SituationKind::Assertion { .. }));
+    let name = |it: &Situation| match it.kind() {
+        SituationKind::Command(command) => format!("a success of {command}"),
+        _ => crate::glossary::situation(&it.name),
+    };
+    in_one_line(&Vec::from_iter(unseen.map(name)), width)
+}
+
+/// Lists as many names as fit, but at least one, and counts the others.
+pub fn in_one_line(names: &[String], width: usize) -> String {
+    let line = |shown: usize| match names.len() - shown {
+        0 => names.join(", "),
+        more => format!("{}, and {more} more", names[..shown].join(", ")),
+    };
+    let fitting = (1..=names.len()).rev().map(line).find(|line| line.chars().count() <= width);
+    fitting.unwrap_or_else(|| line(names.len().min(1)))
+}
+
 /// Returns the cost of the proxies, such as `add 26 µs to each message (…)`. The text is empty if it is unknown.
 pub fn proxies(cost: Option<ProxyCost>) -> String {
     let Some(ProxyCost { direct_us, through_us, round_trips }) = cost else { return String::new() };

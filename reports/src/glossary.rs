@@ -60,6 +60,7 @@ pub(crate) fn count(name: &str) -> &str {
     match name {
         "outages" => "outages_over_the_limit",
         "longest_outage_ms" => "longest_outage_over_the_limit_ms",
+        "looks" => "inspections",
         name => name,
     }
 }

@@ -56,7 +56,7 @@ pub use console::Console;
 #[doc(hidden)]
 pub use deprecated::*;
 #[doc(hidden)]
-pub use explanation::Inquiry;
+pub use explanation::{Clue, Inquiry};
 pub use explanation::{Explanation, Question};
 pub use headline::{Headline, Tone};
 #[doc(hidden)]
@@ -66,6 +66,8 @@ pub use plots::{
     PictureError,
     election::{Curve, Panel, draw as draw_elections},
 };
+#[doc(hidden)]
+pub use summary::brief_summary;
 pub use summary::{summary, verdict_line};
 #[doc(hidden)]
 pub use verdict::BULLET;

@@ -3,7 +3,7 @@
 
 use crate::{
     fault_row::FaultSummary,
-    figures::{availability, coverage, latencies, left_broken, operations, proxies, recovery},
+    figures::{availability, coverage, latencies, left_broken, operations, proxies, recovery, untested},
     glossary,
     headline::{Headline, found, sign},
     lead::Lead,
@@ -17,7 +17,10 @@ use crate::{
 use std::path::Path;
 use whitewater_engine::runner::is_irrelevant;
 use whitewater_model::{
-    checker::{Results, Violation, Witness},
+    checker::{
+        Results, Verdict, Violation, Witness,
+        judge::{ALLOWED, is_judged},
+    },
     exit::Exit,
     store::{RunDir, read_json},
     test::Test,
@@ -46,9 +49,18 @@ pub fn verdict_line(results: &Results, directory: &Path) -> String {
 /// Returns the summary of a run as plain text: figures, checkers, violations and the verdict. If the exit code is not
 /// 0, the commands that repeat and explain the run come just before the verdict.
 pub fn summary(results: &Results, directory: &Path) -> String {
+    text_of(results, directory, true)
+}
+
+/// As [`summary`], without the statistics, and with only the names of the checkers that found nothing.
+pub fn brief_summary(results: &Results, directory: &Path) -> String {
+    text_of(results, directory, false)
+}
+
+fn text_of(results: &Results, directory: &Path, is_verbose: bool) -> String {
     let run = RunDir::new(directory);
     let exit = Exit::of(results);
-    let mut text = Text::default();
+    let mut text = Text { lines: String::new(), is_verbose };
     text.figures(results);
     text.checkers(results, read_json(&run.test()).ok().as_ref());
     text.violations(results);
@@ -69,7 +81,7 @@ pub fn summary(results: &Results, directory: &Path) -> String {
         reason.remarks.splice(0..0, cause);
     }
     let Headline { sign, word, .. } = Headline::new(results);
-    format!("{}\n{}", text.0, verdict::text(&format!("{sign} {word}"), &reason, exit, COLUMNS))
+    format!("{}\n{}", text.lines, verdict::text(&format!("{sign} {word}"), &reason, exit, COLUMNS))
 }
 
 /// Shortens the descriptions of violations in a sentence if they are described in full elsewhere.
@@ -90,17 +102,19 @@ fn accusation(violation: &Violation) -> String {
     }
 }
 
-#[derive(Default)]
-struct Text(String);
+struct Text {
+    lines: String,
+    is_verbose: bool,
+}
 
 impl Text {
     fn line(&mut self, line: &str) {
-        self.0.push_str(line.trim_end());
-        self.0.push('\n');
+        self.lines.push_str(line.trim_end());
+        self.lines.push('\n');
     }
 
     fn beside(&mut self, start: &str, text: &str) {
-        self.0.push_str(&beside(start, text));
+        self.lines.push_str(&beside(start, text));
     }
 
     fn row(&mut self, name: &str, text: &str) {
@@ -109,13 +123,24 @@ impl Text {
 
     fn figures(&mut self, results: &Results) {
         for (position, family) in FaultSummary::of(&results.faults).iter().enumerate() {
-            let parts = [format!("{}: {}", family.nemesis, family.effect()), family.evidence(), family.doubt()];
+            let evidence = if self.is_verbose { family.evidence() } else { String::new() };
+            let parts = [format!("{}: {}", family.nemesis, family.effect()), evidence, family.doubt()];
             let parts: Vec<String> = parts.into_iter().filter(|part| !part.is_empty()).collect();
             self.row(if position == 0 { "faults" } else { "" }, &parts.join(" · "));
         }
         self.row("left broken", &left_broken(results.aftermath.as_ref()));
         self.row("operations", &operations(&results.stats, excused_commands(results)));
         self.row("availability", &availability(&results.availability));
+        if self.is_verbose {
+            self.statistics(results);
+        } else {
+            self.row("not tested", &untested(&results.coverage, COLUMNS - BESIDE));
+        }
+        results.warnings.iter().for_each(|warning| self.row("warning", &briefly(results, warning)));
+        self.line("");
+    }
+
+    fn statistics(&mut self, results: &Results) {
         if !results.availability.windows.is_empty() {
             self.row("recovery", &recovery(&Outages::of(results)));
         }
@@ -126,15 +151,20 @@ impl Text {
         for (position, line) in latencies(&results.stats).iter().enumerate() {
             self.line(&format!("{:<BESIDE$}{line}", if position == 0 { "latency, ms" } else { "" }));
         }
-        results.warnings.iter().for_each(|warning| self.row("warning", &briefly(results, warning)));
-        self.line("");
     }
 
     fn checkers(&mut self, results: &Results, test: Option<&Test>) {
         let violations = violations(results);
         let width = results.checkers.keys().map(|name| name.chars().count()).max().unwrap_or(0).min(COLUMNS / 3);
+        let mut passed = Vec::new();
         for (name, result) in &results.checkers {
             if test.is_some_and(|test| is_irrelevant(test, name, result)) {
+                continue;
+            }
+            // The user has to see the anomalies that the promise allows.
+            let is_plain = !result.counts.iter().any(|(name, count)| name.starts_with(ALLOWED) && *count > 0);
+            if !self.is_verbose && result.verdict == Verdict::Valid && is_judged(result) && is_plain {
+                passed.push(name.as_str());
                 continue;
             }
             let (start, found) = (format!("{} {:<width$}  ", sign(result), clip(name, width)), found(result));
@@ -145,6 +175,7 @@ impl Text {
             });
             self.beside(&start, &text);
         }
+        self.row("✓ passed", &passed.join(", "));
         if !results.checkers.is_empty() {
             self.line("");
         }
@@ -166,10 +197,15 @@ impl Text {
         for (place, (_, violation)) in violations.iter().enumerate().take(VIOLATIONS_TOLD) {
             self.beside("✗ ", &accusation(violation));
             self.beside("  ", &violation.summary);
-            for (number, sentence) in (1..).zip(&violation.explanation) {
+            // The report has the whole argument of a checker. The words of a program cannot be left out.
+            let sentences =
+                if self.is_verbose || violation.witness == Witness::None { &violation.explanation[..] } else { &[] };
+            for (number, sentence) in (1..).zip(sentences) {
                 self.beside(&format!("{number:>4}. "), sentence);
             }
-            self.beside("  ", &evidence(&violation.witness, drawn == Some(place)));
+            if self.is_verbose || violation.witness != Witness::None {
+                self.beside("  ", &evidence(&violation.witness, drawn == Some(place)));
+            }
             self.line("");
         }
         if violations.len() > VIOLATIONS_TOLD {

@@ -19,6 +19,7 @@ pub struct Recording {
     pub file: PathBuf,
     /// The time of the monotonic clock at which each process gets an [`Action::Wait`], in ns.
     pub waits_at: Option<u64>,
+    pub has_packets: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -74,6 +75,8 @@ pub enum Action {
         threads: Vec<WaitingThread>,
         forgotten: Vec<Flow>,
     },
+    /// A packet of IPv4 that a host has sent. It belongs to no process.
+    Packet(Bytes),
     Full,
 }
 

@@ -84,6 +84,7 @@ fn search_all(options: &BugsOptions, bugs: &[String]) -> Result<Exit, Failure> {
         });
         let &BugsOptions { budget, black_box, real, jobs, format, .. } = options;
         let (state, _) = search(&SearchOptions {
+            verbose: false,
             budget,
             trials: None,
             sources: Vec::new(),

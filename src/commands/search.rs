@@ -57,6 +57,9 @@ pub struct SearchOptions {
     pub slice: Option<Slice>,
     #[command(flatten)]
     pub test: Options,
+    /// Also print the statistics, and the saved test of each finding
+    #[arg(long)]
+    pub verbose: bool,
     /// How to print the verdict
     #[arg(long, value_name = "FORMAT", default_value = "human")]
     pub format: Format,
@@ -67,7 +70,7 @@ pub fn run(options: &SearchOptions) -> Result<Exit, Failure> {
     if options.pack {
         state.runs_to_pack(&folder).iter().for_each(|run| pack::pack_or_warn(run.path(), &folder));
     }
-    print(&state, &folder, options.format)
+    print(&state, &folder, options.format, options.verbose)
 }
 
 /// Checks the options of a search that `plan` divides, and returns its seed.
@@ -142,7 +145,7 @@ pub fn merge(options: &MergeOptions) -> Result<Exit, Failure> {
     let mut whole = search::merge(parts, &merged, whitewater_plan::start_command(), warn)?;
     write_reports(&mut whole, &merged)?;
     reports::search::write_junit(&whole, &options.junit).map_err(Failure::trouble)?;
-    print(&whole, &merged, options.format)
+    print(&whole, &merged, options.format, options.verbose)
 }
 
 fn write_reports(state: &mut State, folder: &Path) -> Result<(), Failure> {
@@ -151,7 +154,7 @@ fn write_reports(state: &mut State, folder: &Path) -> Result<(), Failure> {
     reports::search::write(state, folder).map_err(Failure::trouble)
 }
 
-fn print(state: &State, folder: &Path, format: Format) -> Result<Exit, Failure> {
+fn print(state: &State, folder: &Path, format: Format, is_verbose: bool) -> Result<Exit, Failure> {
     #[derive(Serialize)]
     struct Json<'a> {
         exit_code: u8,
@@ -161,7 +164,7 @@ fn print(state: &State, folder: &Path, format: Format) -> Result<Exit, Failure> 
     }
     let (exit, reason) = state.verdict();
     let json = Json { exit_code: exit_of(exit).code(), reason, state };
-    format.print(&json, || reports::search::text(state, folder))?;
+    format.print(&json, || reports::search::text(state, folder, is_verbose))?;
     Ok(exit_of(exit))
 }
 

@@ -30,7 +30,8 @@ pub fn run(options: &TestCommandOptions) -> Result<Exit, Failure> {
     let exit = Exit::of(&results);
     remember_violation(exit);
     // The verdict is printed first, because rendering the report takes a while.
-    options.format.print(&results, || reports::summary(&results, run.path()))?;
+    let text = if options.verbose { reports::summary } else { reports::brief_summary };
+    options.format.print(&results, || text(&results, run.path()))?;
     render(&run);
     if options.pack && exit != Exit::Valid {
         pack::pack_or_warn(run.path(), run.path());

@@ -5,11 +5,12 @@ use crate::{cli, commands, exit::Exit};
 use clap::{CommandFactory, Parser, Subcommand};
 use whitewater_plan::{config, registry};
 
-/// Tests whether a replicated system keeps its promises under faults.
+/// Finds the bugs that faults cause in clusters, stores and applications.
 ///
-/// Starts a cluster of Whitewater's own Raft key-value store, or of
-/// another system, on this machine, injects faults such as network partitions, and checks whether the answers that clients got are
-/// linearizable. Recorded histories can be checked, too.
+/// Runs your unchanged programs on this machine, lets their network, processes, disks and clocks fail, and checks the results.
+/// A deterministic simulation repeats a failure exactly, so that `explain` can tell it step by step.
+///
+/// Begin with `init`, then `search`. Without --system, the commands test a built-in Raft store.
 #[derive(Debug, Parser)]
 #[command(name = "whitewater", version, after_long_help = Exit::table(), max_term_width = 120)]
 pub struct Cli {
@@ -80,7 +81,7 @@ fn with_defaults(test: clap::Command) -> clap::Command {
 
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Test a cluster under faults, and write a report
+    /// Test a system under faults, and write a report
     Test(cli::TestCommandOptions),
     /// Search for unknown bugs with many different short tests, and list the distinct findings
     Search(Box<commands::search::SearchOptions>),
@@ -114,7 +115,7 @@ pub enum Command {
     Bugs(cli::BugsOptions),
     /// Test systems that others wrote, such as Redis, for the weaknesses that they are known for
     Findings(cli::FindingsOptions),
-    /// Explain a run: what was violated, at which node, under which fault, and what to do next
+    /// Explain a run: what failed, and the requests and faults that led to it
     Explain(cli::ExplainOptions),
     /// Compare the speed of runs, and tell real differences from noise
     Compare(cli::CompareOptions),

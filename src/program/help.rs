@@ -14,37 +14,21 @@ const COMMANDS: &[(&str, &[(&str, &str)])] = &[
             ("test-all", "--workload register --times 4"),
             ("init", "postgres"),
             ("maelstrom", "test -w broadcast --bin ./broadcast.py --node-count 5 --time-limit 20 --rate 10"),
-            ("findings", "redis --times 3"),
         ],
     ),
+    ("Find the cause of a violation", &[("explain", "latest"), ("replay", "latest --times 5"), ("shrink", "latest")]),
     ("Try faults by hand", &[("up", "--system etcd"), ("inject", "kill leader 5s")]),
-    (
-        "Look at runs",
-        &[
-            ("explain", "latest"),
-            ("report", "latest --open"),
-            ("serve", ""),
-            ("compare", "runs/test-all runs/test-all-2"),
-        ],
-    ),
-    (
-        "Find the cause of a violation",
-        &[("replay", "latest --times 5"), ("shrink", "latest"), ("bugs", "--bug stale-read,vote-twice")],
-    ),
+    ("Look at runs", &[("report", "latest --open"), ("serve", ""), ("compare", "runs/test-all runs/test-all-2")]),
     (
         "Use several machines",
         &[("plan", "--slices 50 --times 10 > plan.txt"), ("merge", "runs/test-all runs/test-all-2")],
     ),
     (
         "Check recorded histories",
-        &[
-            ("check", "history.edn --model cas-register"),
-            ("export", "latest --out history.edn"),
-            ("generate-history", "--ops 100000 --inject stale-read --out history.jsonl"),
-        ],
+        &[("check", "history.edn --model cas-register"), ("export", "latest --out history.edn")],
     ),
     (
-        "Use the store by itself",
+        "Use the built-in Raft store by itself",
         &[("node", "--name n1 --data data/n1 --client 127.0.0.1:6379"), ("bench", "--against etcd")],
     ),
     (
@@ -55,6 +39,14 @@ const COMMANDS: &[(&str, &[(&str, &str)])] = &[
             ("doctor", ""),
             ("completions", "bash > ~/.local/share/bash-completion/completions/whitewater"),
             ("man", "~/.local/share/man/man1"),
+        ],
+    ),
+    (
+        "Measure Whitewater itself",
+        &[
+            ("bugs", "--bug stale-read,vote-twice"),
+            ("findings", "redis --times 3"),
+            ("generate-history", "--ops 100000 --inject stale-read --out history.jsonl"),
         ],
     ),
 ];
@@ -96,7 +88,7 @@ const OPTIONS: &[(&str, &[&str])] = &[
         "Limits",
         &["operation_timeout", "fail_fast", "recovery", "max_elections", "require_assertions", "may_lose_commits"],
     ),
-    ("Settings and results", &["config", "out", "keep_data", "format"]),
+    ("Settings and results", &["config", "out", "keep_data", "format", "verbose"]),
 ];
 
 /// The commands that `-h` describes, each in one line. It only names the others.

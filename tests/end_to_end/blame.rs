@@ -169,7 +169,7 @@ fn a_command_that_cannot_start_does_not_hide_an_earlier_violation() {
     machine("", &[IDLE, ("eventually_late", "no-such-program")]).test(options, 254);
     let said =
         machine("", &[IDLE, ("anytime_early", "exit 3"), ("eventually_late", "no-such-program")]).test(options, 1);
-    assert!(said.contains("anytime_early failed by itself") && said.contains("no-such-program"), "{said}");
+    assert!(said.contains("anytime_early failed: exit status") && said.contains("no-such-program"), "{said}");
 }
 
 #[test]
@@ -198,7 +198,7 @@ fn violations_survive_a_failure_of_the_simulator() {
     };
     with("echo up", unserved).test(options, 255);
     assert!(with(&format!("echo FATAL; {unserved}"), "").test(options, 1).contains("printed `FATAL`"));
-    assert!(with(&format!("echo up; {unserved}"), "exit 3").test(options, 1).contains("failed by itself"));
+    assert!(with(&format!("echo up; {unserved}"), "exit 3").test(options, 1).contains("failed: exit status"));
     let crashing = with("echo up; sleep 1; kill -SEGV $$", &format!("setsid sh -c '{unserved}' &"));
     assert!(crashing.test(options, 1).contains("SIGSEGV"));
 

@@ -74,12 +74,7 @@ fn a_command_that_a_fault_has_ended_is_no_violation() {
 fn a_command_that_fails_by_itself_is_a_violation_with_its_output() {
     for name in ["first_b", "serial_driver_b", "anytime_b", "finally_b", "eventually_b"] {
         let system = machine("", &[("parallel_driver_a", ""), (name, "echo it is broken; exit 7")]);
-        assert_says(
-            &system,
-            "--nemesis none",
-            1,
-            &[&format!("n1: {name} failed by itself: exit status: 7"), "it is broken"],
-        );
+        assert_says(&system, "--nemesis none", 1, &[&format!("n1: {name} failed: exit status: 7"), "it is broken"]);
     }
 }
 
@@ -145,7 +140,7 @@ fn sqlite_keeps_its_commits_only_if_it_syncs() {
     system.run(test, 0);
     system.run(&format!("{test} --variant off"), 1);
     let junit = fs::read_to_string(latest(&system.folder().join("runs")).join("junit.xml")).expect("a file");
-    assert!(junit.contains("failed by itself"), "{junit}");
+    assert!(junit.contains("failed: exit status"), "{junit}");
     assert!(system.run("explain latest --budget 0", 0).contains("cut the power"));
     assert!(system.run("replay latest", 1).contains("exact: the same fingerprint"));
 }
@@ -155,7 +150,7 @@ fn sqlite_keeps_its_commits_only_if_it_syncs() {
 fn a_later_kill_does_not_excuse_a_command_that_has_killed_itself() {
     let system = machine("", &[("singleton_driver_a", "kill -9 $$")])
         .faults(&["nemesis = 'kill', target = 'all', start = '1s', duration = '1s'"]);
-    assert_says(&system, "--schedule faults.toml", 1, &["failed by itself: signal: 9"]);
+    assert_says(&system, "--schedule faults.toml", 1, &["failed: signal: 9"]);
 }
 
 #[test]

@@ -97,7 +97,7 @@ fn a_program_that_cannot_start_is_a_mistake_in_the_set_up() {
         assert_in_both_worlds(&with_server(server, field), SHORT, 254, &["cannot start", "no-such-program"]);
     }
     assert_in_both_worlds(&with_server("", "").file("c/helper_server", broken), SHORT, 254, &cause);
-    assert_in_both_worlds(&machine("", &[("singleton_driver_a", "exit 127")]), SHORT, 1, &["failed by itself"]);
+    assert_in_both_worlds(&machine("", &[("singleton_driver_a", "exit 127")]), SHORT, 1, &["failed: exit status"]);
 }
 
 #[test]

@@ -12,7 +12,7 @@ fn a_violation_is_explained_by_the_fault_that_hit_its_node() {
     simulate(&format!("{options} --seed 2"), out.path(), 1);
     let recorded = latest(out.path());
     let explain = |options: &[&str]| {
-        let output = whitewater().arg("explain").arg(&recorded).args(options).output().unwrap();
+        let output = whitewater().args(["explain", "--verbose"]).arg(&recorded).args(options).output().unwrap();
         assert_eq!(output.status.code(), Some(0), "{}", stderr(&output));
         stdout(&output)
     };
@@ -28,7 +28,7 @@ fn a_violation_is_explained_by_the_fault_that_hit_its_node() {
     let (overview, restarts) = text.split_once("\nrestart ").expect("a restart");
     assert!(restarts.contains(" went down at "), "{text}");
     let is_narrow = |line: &str| line.chars().count() <= 80 || line.contains('/');
-    assert!(overview.lines().count() <= 25 && text.lines().all(is_narrow), "{text}");
+    assert!(overview.contains("\nWhat happened\n 1.") && text.lines().all(is_narrow), "{text}");
     let cause = violation["cause"]["text"].as_str().unwrap();
     let page = std::fs::read_to_string(recorded.join("report.html")).unwrap();
     assert!(page.contains(cause), "{cause}");
@@ -74,5 +74,5 @@ fn a_node_of_a_role_without_clients_is_named_if_it_answered() {
         .replace("system.toml", "[node]\n", replica);
     system.test("--nemesis none --time-limit 2s", 1);
     let said = system.run("explain latest", 0);
-    assert!(said.contains("node n2 (replica): ") && said.contains("The records do not show one."), "{said}");
+    assert!(said.contains("node n2 (replica): ") && !said.contains("likely cause"), "{said}");
 }

@@ -248,7 +248,7 @@ fn commands_run_on_several_roles_and_a_role_can_have_its_own() {
 #[ignore = "needs a sandbox"]
 fn a_script_that_is_not_executable_fails_like_any_other() {
     let system = machine("", &[]).file("c/anytime_a", "#!/bin/sh -e\n(exit 2)\ntrue");
-    assert_says(&system, "--nemesis none", 1, &["anytime_a failed by itself: exit status: 2"]);
+    assert_says(&system, "--nemesis none", 1, &["anytime_a failed: exit status: 2"]);
 }
 
 #[test]

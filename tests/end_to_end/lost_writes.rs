@@ -74,10 +74,7 @@ fn a_write_that_a_later_one_has_overwritten_shares_the_blame() {
 #[ignore = "needs a sandbox"]
 fn lost_data_is_not_blamed_for_a_violation_that_happens_without_the_loss() {
     let system = failed(DRIVER, "echo always wrong; exit 1", POWER);
-    assert_has(
-        &system.run("explain latest --budget 1h", 0),
-        &["none is known to matter", "A replay without 1 fault has such a violation"],
-    );
+    assert_has(&system.run("explain latest --budget 1h", 0), &["none is known to matter", "You can ignore 1 fault"]);
 }
 
 #[test]
@@ -103,7 +100,7 @@ fn a_write_that_a_full_disk_refused_is_shown() {
     );
     let said = system.run("explain latest", 0);
     assert_has(&said, &["disk fault The disk of n1", "to log: No space left on device"]);
-    assert_has(&said, &["The records do not show one. context At 1.", "a call of n1 failed"]);
+    assert_has(&said, &["context At 1.", "a call of n1 failed"]);
 }
 
 #[test]

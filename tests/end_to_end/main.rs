@@ -11,6 +11,7 @@ mod bad_input;
 mod bench;
 mod black_box;
 mod blame;
+mod browser;
 mod bugs;
 mod check;
 mod clients;
@@ -38,6 +39,7 @@ mod explain;
 mod fail_fast;
 mod fail_overs;
 mod file_systems;
+mod first_screen;
 mod folder;
 mod help;
 mod hosts;
@@ -123,11 +125,20 @@ fn whitewater() -> Command {
 /// by default, because several tests run on the machine at the same time.
 fn run_once(arguments: &str, out: &Path) -> Output {
     let mut command = whitewater();
-    command.args(arguments.split_whitespace()).arg("--out").arg(out);
+    command.args(with_details(arguments)).arg("--out").arg(out);
     if arguments.starts_with("test ") && !arguments.contains("--rate ") {
         command.args(["--rate", "150"]);
     }
     command.output().expect("the program starts")
+}
+
+/// Splits arguments, and adds `--verbose` if the command has it. Most tests look for evidence that only this option prints.
+fn with_details(arguments: &str) -> Vec<&str> {
+    let mut words = Vec::from_iter(arguments.split_whitespace());
+    if matches!(words.first(), Some(&("test" | "search" | "explain" | "replay"))) {
+        words.insert(1, "--verbose");
+    }
+    words
 }
 
 /// Writes a schedule into a folder, and returns the option that names it. The faults are inline tables of TOML.

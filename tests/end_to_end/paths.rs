@@ -55,7 +55,7 @@ fn a_write_is_followed_to_the_link_that_drops_it_after_one_replay() {
         &said,
         &["n1 had written it to a file; it had not been seen at n2", "which did not read it: the link was cut"],
     );
-    assert_has(&said, &["the write had not been seen at n2", "A replay without 1 other fault"]);
+    assert_has(&said, &["the write had not been seen at n2", "You can ignore 1 other fault"]);
     let again = system.run("explain", 0);
     assert!(said.ends_with(&again) && !again.contains("pause"), "{again}");
     let page = fs::read_to_string(system.folder().join("runs/latest/report.html")).expect("a page");
@@ -244,19 +244,5 @@ fn in_a_browser_the_filter_works_and_payloads_stay_text() {
     let recorded = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/end_to_end/recorded/lost-message/.");
     assert_exit(&Command::new("cp").args(["-r", recorded]).arg(folder.path()).output().expect("cp starts"), 0);
     assert_exit(&whitewater().arg("report").arg(folder.path()).output().expect("the program starts"), 0);
-    let page = fs::read_to_string(folder.path().join("report.html")).expect("a page");
-    fs::write(folder.path().join("read.html"), page.replace("</body>", &format!("{READER}</body>"))).expect("a file");
-    let mut browser = Command::new("chromium");
-    browser.args([
-        "--headless",
-        "--no-sandbox",
-        "--disable-background-networking",
-        "--host-resolver-rules=MAP * ~NOTFOUND",
-    ]);
-    browser.arg(format!("--user-data-dir={}", folder.path().join("profile").display()));
-    let output =
-        browser.arg("--dump-dom").arg(folder.path().join("read.html")).output().expect("Chromium is installed");
-    let page = super::stdout(&output);
-    let title = page.split_once("<title>").and_then(|(_, rest)| rest.split_once("</title>")).map(|(title, _)| title);
-    assert_eq!(title, Some("0 2 0 1 4 0 true true"), "{}", super::stderr(&output));
+    assert_eq!(super::browser::title_after(READER, folder.path()), "0 2 0 1 4 0 true true");
 }

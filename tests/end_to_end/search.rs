@@ -98,8 +98,11 @@ serve(answer)"#;
 fn the_findings_of_two_machines_are_merged_and_saved_as_a_test_that_shows_them_again() {
     let folder = crate::folder_in_memory();
     let run = |words: &str, code: i32| {
-        let output =
-            whitewater().current_dir(folder.path()).args(words.split(' ')).output().expect("the program starts");
+        let output = whitewater()
+            .current_dir(folder.path())
+            .args(crate::with_details(words))
+            .output()
+            .expect("the program starts");
         assert_eq!(output.status.code(), Some(code), "{}\n{}", stdout(&output), stderr(&output));
         stdout(&output) + &stderr(&output)
     };

@@ -11,10 +11,10 @@ const REPAIRED: &str = "commands/helper_counter.py";
 /// For each command of the page: its exit codes, and texts that both its output and the page's copy of it contain.
 const EXPECTED: [(&[i32], &[&str]); 7] = [
     (&[0], &["ok       deterministic:"]),
-    (&[1], &["failed command (", "✗ INVALID"]),
-    (&[0], &["eventually_check.py at ", "lost the", "the file operations of n1"]),
+    (&[1], &["eventually_check.py failed: ", "✗ INVALID"]),
+    (&[0], &["eventually_check.py at ", "lost the", "What happened"]),
     (&[1], &["exact: the same fingerprint"]),
-    (&[0], &["NOT EXACT", "1 of 1: VALID"]),
+    (&[0], &["the same faults now pass", "NOT EXACT", "1 of 1: VALID"]),
     // On a slow machine, the budget may be too short to prove anything.
     (&[0, 4], &[]),
     (&[1], &["exact: the same fingerprint"]),
@@ -60,6 +60,7 @@ fn the_counter_fails_is_repaired_and_passes() {
             let (codes, texts) = expected.next().expect("each command has an expected result");
             let has_code = output.status.code().is_some_and(|code| codes.contains(&code));
             assert!(has_code, "`{line}` ended with {}:\n{said}{}", output.status, stderr(&output));
+            assert!(!line.contains("--fail-fast") || said.lines().count() <= 24, "{said}");
             let (_, shown) = blocks[place + 1];
             for text in texts {
                 assert!(said.contains(text), "`{line}` did not print `{text}`:\n{said}");

@@ -28,6 +28,13 @@ impl fmt::Display for Symptom {
 }
 
 impl Symptom {
+    /// Returns it for a reader. The property of a command is its success, which would read as the opposite.
+    #[doc(hidden)]
+    pub fn phrase(&self) -> String {
+        let command = self.property.strip_prefix(crate::test::Commands::PROPERTY);
+        command.map_or_else(|| self.to_string(), |command| format!("{command} failed"))
+    }
+
     /// Returns whether this is a violation of safety, and not a missed limit such as that of the availability.
     pub fn is_safety(&self) -> bool {
         !is_gate(&self.checker) && self.checker != RECOVERY

@@ -171,7 +171,7 @@ pub(crate) fn validated(
         host: host(),
         ..draft.base
     };
-    let mut test = RunSpec { base, abilities_to_repeat: Vec::new() };
+    let mut test = RunSpec { base, abilities_to_repeat: Vec::new(), saves_file_operations: false };
     let conventions = system.profile(&test).conventions;
     test.adopt(conventions);
     // The runner refuses a workload that the system lacks.

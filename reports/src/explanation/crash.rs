@@ -5,14 +5,12 @@
 //! - `replays`: the lost changes that replays have found.
 //! - `step`: the file operations and acknowledgements before an incident.
 //! - `source`: the source lines of these operations.
-//! - `text`: all this for the terminal.
 
 mod context;
 mod incident;
 mod replays;
 mod source;
 mod step;
-mod text;
 
 pub use incident::Incident;
 pub use replays::Replays;

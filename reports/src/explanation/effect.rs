@@ -134,7 +134,7 @@ fn cut(links: &[Link], node: &str) -> String {
 }
 
 /// Returns what a fault without links did to the nodes with these names.
-fn on_nodes(fault: &Fault, nodes: &str) -> String {
+pub fn on_nodes(fault: &Fault, nodes: &str) -> String {
     let parameter = |name: &str| fault.parameters.get(name).and_then(|value| value.as_str());
     let processes =
         parameter("process").map_or(nodes.to_owned(), |process| format!("the process {process} of {nodes}"));

@@ -15,6 +15,7 @@
 //! - `path`: the messages and files that had a write, from the timeline of a replay.
 //! - `relevance`: the faults that matter.
 //! - `race`: the pauses of threads before a violation.
+//! - `story`: the few steps that lead to a failure.
 //! - `violation`, `moment`, `proof`: the explanations.
 //! - `text`: an explanation for the terminal.
 
@@ -33,6 +34,7 @@ mod race;
 mod records;
 mod relevance;
 mod sign;
+mod story;
 #[cfg(test)]
 mod tests;
 mod text;
@@ -41,10 +43,11 @@ mod violation;
 pub use crash::{Crash, Incident, Mark, Step, StepKind};
 pub use log::{LogPosition, NodeLog};
 pub use outage::Outage;
-pub use path::{Category, Happening, Inquiry, Path, PathStep, PathStepKind, Paths};
+pub use path::{Category, Clue, Happening, Inquiry, Path, PathStep, PathStepKind, Paths};
 pub use proof::Proof;
 pub(crate) use race::Race;
 pub use records::Records;
+pub use story::Story;
 pub use text::{CauseRow, describe, describe_fault, needless, no_faults};
 pub use violation::{ExplainedViolation, moments};
 
@@ -101,6 +104,8 @@ pub struct Explanation {
     pub(crate) race: Option<Race>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) timeline: Option<Paths>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) story: Option<Story>,
     /// The violation, if replays can tell which faults it does not need.
     #[serde(skip)]
     reducible: Option<Accusation>,
@@ -150,6 +155,7 @@ impl Explanation {
             violation: None,
             crash: None,
             race: None,
+            story: None,
             timeline: None,
             reducible: None,
             needed: None,
@@ -170,6 +176,10 @@ impl Explanation {
             let outage = decisive_outage(run, results, None);
             let outage = outage.map(|period| with_records(run, &[], |records| Outage::new(records, period)));
             explanation.timeline = Paths::read(run, None);
+            let evidence = Evidence::read(&run.dir, results);
+            if explanation.exit == Exit::Gate {
+                explanation.story = with_records(run, &[], |records| Story::of_recovery(run, records, &evidence));
+            }
             explanation.proof = Some(Proof::new(run, results, outage));
             return Ok(explanation);
         };
@@ -186,13 +196,18 @@ impl Explanation {
         self.needed =
             read_json::<NeededFaults>(&run.dir.needed_faults()).ok().filter(|it| Some(&it.subject) == accusation);
         let failed = accusation.and_then(|it| it.origin.process);
-        let direct = Vec::from_iter(self.timeline.iter().zip(failed).flat_map(|(paths, it)| paths.faults_at(it)));
+        let mut direct = Vec::from_iter(self.timeline.iter().zip(failed).flat_map(|(paths, it)| paths.faults_at(it)));
+        let thread = self.timeline.as_ref().and_then(|it| it.thread.as_ref()).filter(|it| !it.faults.is_empty());
+        if let Some(thread) = thread {
+            direct.clone_from(&thread.faults);
+        }
         let mut explained = with_records(run, &moments(violation), |records| {
             let mut explained = ExplainedViolation::at_node(records, checker, violation, node, outage);
             explained.said = accusation.map(|it| violation::said(&it.origin, violation)).unwrap_or_default();
             explained.node.iter_mut().for_each(|node| node.role = run.role_of(&node.name).map(str::to_owned));
             let losses = Vec::from_iter(self.timeline.iter().flat_map(Paths::losses));
             self.needed.iter().for_each(|needed| explained.keep_faults(records, violation, needed, &losses, &direct));
+            explained.begin_with_crashed_node(records);
             explained.faults.iter_mut().for_each(|fault| fault.add_leader(records));
             // A request that was executed twice has nothing to do with what a restart has left in the files.
             if !self.timeline.as_ref().is_some_and(Paths::has_repeat) {
@@ -210,7 +225,9 @@ impl Explanation {
             // Of several like faults, each may be enough, but only one has hit the job or the record of this failure.
             let has_clue = |id| timeline.exchanges.iter().any(|it| it.fault == id && it.has_clue);
             let is_enough = |id| self.needed.as_ref().is_some_and(|needed| needed.enough.contains(&id));
-            if timeline.paths.is_empty() && self.crash.as_ref().and_then(Crash::proved_fault).is_none() {
+            let has_crashed = explained.node.as_ref().is_some_and(|node| node.has_ended);
+            if !has_crashed && timeline.paths.is_empty() && self.crash.as_ref().and_then(Crash::proved_fault).is_none()
+            {
                 explained
                     .faults
                     .sort_by_key(|fault| (!has_clue(fault.id), !direct.contains(&fault.id), !is_enough(fault.id)));
@@ -221,6 +238,9 @@ impl Explanation {
         // Without one pause, all later ones differ.
         let is_reducible = run.test.as_ref().is_some_and(|test| test.deterministic) && self.race.is_none();
         self.reducible = accusation.filter(|_| is_reducible && !explained.is_before_faults).cloned();
+        self.story = with_records(run, &[], |records| {
+            Story::of_violation(run, records, self, (violation, &explained), accusation)
+        });
         self.commands = commands(run, name, &explained);
         self.certain = read_json(&run.dir.certainty()).ok().and_then(|found| certain(&found, run));
         self.violation = Some(explained);

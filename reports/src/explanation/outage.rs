@@ -84,8 +84,8 @@ impl Outage {
     }
 
     /// Returns the leaders, such as `n1 led until 1.400 s (without a majority); n2 led from 1.500 s on`.
-    pub fn who_led(&self) -> String {
-        let Some(leaders) = &self.leaders else { return "not recorded".to_owned() };
+    pub fn who_led(&self) -> Option<String> {
+        let leaders = self.leaders.as_ref()?;
         let told = |Leadership { node, start, end, obstacle }: &Leadership| {
             let when = match (*start == self.start, *end == self.end) {
                 (true, true) => "all that time".to_owned(),
@@ -97,7 +97,7 @@ impl Outage {
         };
         let mut parts: Vec<String> = leaders.iter().take(LISTED_MAX).map(told).collect();
         parts.extend((leaders.len() > LISTED_MAX).then(|| format!("and {} more", leaders.len() - LISTED_MAX)));
-        if parts.is_empty() { "no node said that it led".to_owned() } else { parts.join("; ") }
+        Some(if parts.is_empty() { "no node said that it led".to_owned() } else { parts.join("; ") })
     }
 
     /// Returns the errors, such as ``230× `no leader` · 2× `timeout` ``.

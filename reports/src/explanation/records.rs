@@ -108,6 +108,15 @@ impl<'a> Records<'a> {
         spans.filter(|(_, span)| span.state == State::Leader)
     }
 
+    /// Returns when each node has taken over from another leader.
+    pub fn new_leaders(&self) -> impl Iterator<Item = (u64, &'a str)> {
+        let new = self.leaderships().filter(|(node, span)| {
+            let has_led = self.leaderships().any(|(other, earlier)| other == *node && earlier.end == span.start);
+            !has_led && self.last_leader(span.start).is_some_and(|(former, _)| former != *node)
+        });
+        new.map(|(node, span)| (span.start, node))
+    }
+
     /// Returns the leader of the latest term that had a leader before this moment, and when it was elected. It may no
     /// longer lead.
     pub fn last_leader(&self, moment: u64) -> Option<(&'a str, &'a Span)> {

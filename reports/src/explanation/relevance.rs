@@ -56,6 +56,16 @@ impl ExplainedViolation {
         }
     }
 
+    /// Puts the last faults that have hit a crashed node first.
+    pub(super) fn begin_with_crashed_node(&mut self, records: &Records) {
+        let Some(node) = self.node.as_ref().filter(|node| node.has_ended) else { return };
+        let last = records.last_hit(&node.name, (0, node.time)).filter(|fault| !self.needless.contains(&fault.id));
+        if let Some(last) = last.filter(|last| self.faults.iter().all(|listed| listed.id != last.id)) {
+            self.faults.push(FaultEffect::new(records, last, Some(&node.name)));
+        }
+        self.faults.sort_by_key(|fault| (fault.effect.is_none(), std::cmp::Reverse(fault.started)));
+    }
+
     /// Only the first faults are shown, so those of the incident whose steps are shown come first.
     pub(super) fn put_first(&mut self, records: &Records, crash: &Crash) {
         let time = crash.incidents[crash.focus].time;

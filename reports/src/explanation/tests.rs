@@ -430,7 +430,7 @@ fn an_outage_is_told_with_its_leaders_and_its_errors() {
     let unserved = without_operations("Availability", "", Some(100), Witness::None);
     let explained = run.explain_violation(&unserved, Some((100, 1100)));
     let outage = explained.outage.as_ref().expect("an outage");
-    assert_eq!(outage.who_led(), "n1 led until 0.300 s (without a majority); n2 led from 0.400 s on");
+    assert_eq!(outage.who_led().expect("leaders"), "n1 led until 0.300 s (without a majority); n2 led from 0.400 s on");
     assert_eq!(outage.what_failed(), "2× `waiting for n1` · 1× `timeout`");
     let text = "Nothing succeeded after a fault that cut n1 off from n2 and n3. n2 led for about 70 % of it, and \
                 operations still failed, most often with `waiting for n1`.";

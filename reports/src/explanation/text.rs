@@ -1,7 +1,7 @@
-//! Formats an explanation for a terminal: about 25 lines of 80 columns, and after them the restarts and file operations.
+//! Formats an explanation for a terminal: the failure, its cause, its story, and the next commands.
 
 use super::{
-    Crash, Explanation, NextCommand, Outage,
+    Crash, Explanation, NextCommand, Outage, Story,
     crash::Replays,
     effect::FaultEffect,
     moment::Moment,
@@ -36,34 +36,51 @@ pub struct CauseRow<'a> {
 impl Explanation {
     pub fn text(&self) -> String {
         let mut lines = Vec::new();
-        let commands = next(&self.commands);
+        let story = self.story.iter().flat_map(Story::lines);
         match (&self.violation, &self.moment, &self.proof) {
             (Some(violation), ..) => {
-                let certain = Vec::from_iter(self.certain.iter().flat_map(|text| row("certain", text, 4)));
-                lines.extend(self::violation(violation, &self.cause_rows()));
-                lines.extend(certain);
+                lines.extend(self::violation(violation));
+                let (causes, others): (Vec<_>, Vec<_>) = self.cause_rows().into_iter().partition(|row| row.is_cause);
+                lines.extend(causes.iter().flat_map(|it| row(it.name, it.text, 8)));
+                lines.extend(story);
+                lines.push(String::new());
+                lines.extend(others.iter().flat_map(|it| row(it.name, it.text, 8)));
+                let direct =
+                    self.timeline.iter().flat_map(|it| &it.thread).map(|it| it.faults.len()).find(|count| *count > 0);
+                lines.extend(faults(
+                    &violation.faults,
+                    no_faults(violation),
+                    direct.unwrap_or(FAULTS_MAX).min(FAULTS_MAX),
+                ));
+                lines.extend(needless(violation).iter().flat_map(|text| row("", text, 2)));
+                if self.needed.as_ref().is_some_and(|needed| needed.is_cut_short) {
+                    lines.extend(row("", "A greater --budget may rule out more faults.", 1));
+                }
+                lines.extend(self.certain.iter().flat_map(|text| row("certain", text, 4)));
             }
             (_, Some(moment), _) => lines.extend(self::moment(moment)),
             (.., Some(proof)) => {
                 lines.extend(verdict::text(self.verdict, &self.parts, self.exit, COLUMNS).lines().map(str::to_owned));
+                lines.extend(story);
                 lines.push(String::new());
                 lines.extend(self.cause_rows().iter().flat_map(|it| row(it.name, it.text, 8)));
                 lines.extend(self::proof(proof));
             }
             _ => {}
         }
-        for (position, command) in commands.into_iter().enumerate() {
-            if position == 0 {
-                lines.push(String::new());
-            }
-            if position == 0 || lines.len() + command.len() <= LINES_MAX {
-                lines.extend(command);
-            }
-        }
+        lines.extend(self.crash.iter().flat_map(|crash| &crash.hints).flat_map(|hint| row("hint", hint, 4)));
         lines.extend(self.race.iter().flat_map(super::Race::lines));
-        lines.extend(self.timeline.iter().flat_map(super::Paths::lines));
-        lines.extend(self.crash.iter().flat_map(Crash::lines));
-        lines.iter().map(|line| format!("{}\n", line.trim_end())).collect()
+        if !self.commands.is_empty() {
+            lines.push(String::new());
+            lines.extend(next(&self.commands).concat());
+        }
+        joined(lines)
+    }
+
+    /// Returns the evidence from which the story has its steps: whole paths, restarts and file operations.
+    #[doc(hidden)]
+    pub fn details(&self) -> String {
+        joined(self.timeline.iter().flat_map(super::Paths::lines).chain(self.crash.iter().flat_map(Crash::lines)))
     }
 
     /// Returns the rows about the cause, and those that tell what the timeline has shown. A row without a name continues the
@@ -83,9 +100,10 @@ impl Explanation {
     fn conclusions(&self) -> Vec<CauseRow<'_>> {
         let Some(violation) = &self.violation else { return Vec::new() };
         let replays = self.crash.as_ref().and_then(|crash| crash.replays.as_ref());
-        if let Some(Replays { cause_text: Some(cause), text, .. }) = replays {
+        if let Some(Replays { cause_text: Some(cause), text, is_of_other, .. }) = replays {
+            let name = if *is_of_other { "similar case" } else { "cause" };
             return vec![
-                CauseRow { name: "cause", text: cause, is_cause: true },
+                CauseRow { name, text: cause, is_cause: !is_of_other },
                 CauseRow { name: "proof", text, is_cause: false },
             ];
         }
@@ -100,8 +118,12 @@ impl Explanation {
         let mut rows =
             Vec::from_iter(shown.iter().map(|it| CauseRow { name: "likely cause", text: &it.text, is_cause: true }));
         let of_disk = self.crash.as_ref().and_then(|crash| crash.context.as_ref()).filter(|_| shown.is_empty());
-        if shown.is_empty() && replays.is_none() && of_disk.and(self.timeline.as_ref()).is_none() {
-            rows.push(CauseRow { name: "likely cause", text: no_cause(violation), is_cause: false });
+        if shown.is_empty() && violation.is_before_faults {
+            rows.push(CauseRow {
+                name: "context",
+                text: "No fault had begun, so it happens without faults.",
+                is_cause: false,
+            });
         }
         let circumstance = circumstance.iter().filter(|_| self.timeline.is_none());
         let context = of_disk.into_iter().chain(circumstance.map(|cause| &cause.text));
@@ -111,10 +133,13 @@ impl Explanation {
     }
 }
 
-fn violation(violation: &ExplainedViolation, causes: &[CauseRow]) -> Vec<String> {
+fn joined(lines: impl IntoIterator<Item = String>) -> String {
+    lines.into_iter().map(|line| format!("{}\n", line.trim_end())).collect()
+}
+
+fn violation(violation: &ExplainedViolation) -> Vec<String> {
     let time = violation.time.map(|time| format!(" at {}", at(time))).unwrap_or_default();
     let key = violation.key.as_ref().map(|key| format!(", on {key}")).unwrap_or_default();
-    let node = violation.node.as_ref().map_or_else(|| "not recorded".to_owned(), describe);
     let mut lines = match failed_program(&violation.property) {
         Some(program) => row("failed", &format!("{program}{time}"), 1),
         None => row("violated", &format!("{}{time}{key}", violation.property), 1),
@@ -122,24 +147,17 @@ fn violation(violation: &ExplainedViolation, causes: &[CauseRow]) -> Vec<String>
     lines.extend(row("", &violation.summary, 5));
     let said = violation.said.iter().zip(["it said"].into_iter().chain(std::iter::repeat("")));
     lines.extend(said.flat_map(|(line, name)| row(name, line, 3)).take(SAID_MAX));
-    lines.extend(violation.outage.as_ref().map_or_else(|| row("node", &node, 3), |it| outage(it, 4)));
-    let cause = Vec::from_iter(causes.iter().flat_map(|cause| row(cause.name, cause.text, 8)));
-    lines.extend(faults(&violation.faults, no_faults(violation), FAULTS_MAX));
-    lines.extend(needless(violation).iter().flat_map(|text| row("", text, 2)));
-    lines.extend(cause);
+    match (&violation.outage, &violation.node) {
+        (Some(it), _) => lines.extend(outage(it, 4)),
+        (None, Some(node)) => lines.extend(row("node", &describe(node), 3)),
+        (None, None) => {}
+    }
     lines
 }
 
 fn outage(outage: &Outage, error_lines: usize) -> Vec<String> {
-    [row("leader", &outage.who_led(), 2), row("errors", &outage.what_failed(), error_lines)].concat()
-}
-
-/// Returns the sentences for a violation without a cause.
-fn no_cause(violation: &ExplainedViolation) -> &'static str {
-    match violation.is_before_faults {
-        true => "The records do not show one. No fault had begun, so it happens without faults.",
-        false => "The records do not show one.",
-    }
+    let leader = outage.who_led().map(|leaders| row("leader", &leaders, 2)).unwrap_or_default();
+    [leader, row("errors", &outage.what_failed(), error_lines)].concat()
 }
 
 /// Returns the words for a violation that lists no faults.
@@ -159,7 +177,12 @@ pub fn needless(violation: &ExplainedViolation) -> Option<String> {
     } else {
         plural(count, "other fault", "other faults")
     };
-    (!violation.needless.is_empty()).then(|| format!("A replay without {faults} has such a violation, too."))
+    (!violation.needless.is_empty()).then(|| {
+        format!(
+            "You can ignore {faults}: a replay fails in the same way without {}.",
+            if count == 1 { "it" } else { "them" }
+        )
+    })
 }
 
 /// Describes what a node did, and its state then, such as `n3: read → 3, as the leader of term 4, with commit index 120
@@ -208,7 +231,7 @@ fn faults(faults: &[FaultEffect], none: &str, most: usize) -> Vec<String> {
     let mut lines: Vec<String> =
         told.iter().zip(names).flat_map(|(fault, name)| row(name, &describe_fault(fault), 2)).collect();
     if !others.is_empty() {
-        lines.extend(row("", &format!("and {}", plural(others.len() as u64, "other", "others")), 1));
+        lines.extend(row("", &format!("and {} more", others.len()), 1));
     }
     lines
 }

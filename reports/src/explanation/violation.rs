@@ -166,7 +166,9 @@ impl ExplainedViolation {
 /// Returns the words of a program that the summary of its violation lacks, in the order in which it has printed them.
 pub(super) fn said(origin: &Origin, violation: &Violation) -> Vec<String> {
     let mut lines: Vec<&str> = Vec::new();
-    for line in origin.said.lines().map(str::trim).filter(|line| !violation.summary.contains(line)) {
+    // Python underlines a part of its source with a line of carets.
+    let spoken = origin.said.lines().map(str::trim).filter(|line| line.contains(char::is_alphanumeric));
+    for line in spoken.filter(|line| !violation.summary.contains(line)) {
         if !lines.iter().any(|known| known.contains(line)) {
             lines.retain(|known| !line.contains(known));
             lines.push(line);

@@ -18,7 +18,7 @@ pub fn how_to_read(run: &Run) -> Markup {
             effect at any later time, or never, and its process is retired.",
         ),
         (
-            "installed, skipped, not shown",
+            "took effect, skipped, not shown",
             "a fault whose effect Whitewater has measured; one that it did not attempt; one for which it measured \
             no effect. Only faults with a measured effect count towards a valid verdict.",
         ),

@@ -10,40 +10,48 @@ use crate::{
 use maud::{Markup, html};
 use serde_json::Value;
 use whitewater_model::{
-    checker::judge::NOT_JUDGED,
+    checker::{CheckResult, Verdict, judge::NOT_JUDGED},
     history::{Effect, Fault},
 };
 
 /// The greatest number of faults in the table.
 const FAULTS: usize = 500;
-/// The greatest length of a table that is unfolded at first.
-const UNFOLDED: usize = 12;
+/// These checkers test the harness, and not the system.
+const OF_WHITEWATER: [&str; 2] = ["network", "record"];
 
 /// Returns the section with the results of the checkers.
 pub fn checkers(run: &Run) -> Markup {
     let Some(results) = &run.results else { return html! {} };
+    let (own, others): (Vec<_>, Vec<_>) = run
+        .checkers()
+        .partition(|(name, result)| OF_WHITEWATER.contains(&name.as_str()) && result.verdict == Verdict::Valid);
     html! {
         section #checkers {
             h2 { "What was checked" }
-            div.scroll { table {
-                thead { tr { th { "Verdict" } th { "Checker" } th { "Found" } th { "Counts" } } }
-                tbody {
-                    @for (name, result) in run.checkers() { tr {
-                        td class={ "verdict " (ink(result).class()) } { (sign(result)) " " (word(result)) }
-                        td { code { (name) } }
-                        td { @if result.violations.is_empty() { (super::prose(&found(result))) } @else { a href="#violations" { "see above" } } }
-                        td.counts { @for (name, number) in result.counts.iter().filter(|(name, number)| *name != NOT_JUDGED && **number > 0) { span { (words(crate::glossary::count(name))) " " b { (count(*number)) } } " " } }
-                    } }
-                    @if results.checkers.is_empty() { tr { td colspan="4" { "No checker was selected." } } }
-                }
-            } }
+            @if results.checkers.is_empty() { p { "No checker was selected." } } @else { (checker_table(&others)) }
+            @if !own.is_empty() { details { summary { "Whitewater's checks of itself" } (checker_table(&own)) } }
         }
+    }
+}
+
+fn checker_table(checkers: &[(&String, &CheckResult)]) -> Markup {
+    html! {
+        div.scroll { table {
+            thead { tr { th { "Verdict" } th { "Checker" } th { "Found" } } }
+            tbody { @for (name, result) in checkers { tr {
+                td class={ "verdict " (ink(result).class()) } { (sign(result)) " " (word(result)) }
+                td { code { (name) } }
+                td { @if result.violations.is_empty() { (super::prose(&found(result))) } @else { a href="#violations" { "see above" } }
+                    (numbers(result.counts.iter().filter(|(name, number)| *name != NOT_JUDGED && **number > 0).collect())) }
+            } } }
+        } }
     }
 }
 
 /// Returns the section with the faults, first by nemesis and then one by one, with the evidence of their effects.
 pub fn faults(run: &Run) -> Markup {
     let families = FaultSummary::of(&run.faults);
+    let has_doubt = families.iter().any(|family| family.installed < family.total());
     html! {
         section #faults {
             h2 { "What was done to the system" }
@@ -51,22 +59,22 @@ pub fn faults(run: &Run) -> Markup {
                 p { "No fault was injected." }
             } @else {
                 div.scroll { table {
-                    thead { tr { th { "Nemesis" } th { "Effect" } th { "Evidence" } th { "In doubt" } } }
+                    thead { tr { th { "Kind of fault" } th { "Effect" } th { @if has_doubt { "In doubt" } } } }
                     tbody { @for family in &families { tr {
                         td { strong { (family.nemesis) } }
                         td class={ "verdict " (if family.installed > 0 { "good" } else { "doubt" }) } {
                             (if family.installed > 0 { "✓" } else { "?" }) " " (family.effect()) }
-                        td { (family.evidence()) }
                         td { (family.doubt()) }
                     } } }
                 } }
-                @let cost = proxies(run.results.as_ref().and_then(|results| results.proxies));
-                @if !cost.is_empty() { p.hint { "The proxies through which the nodes reach each other " (cost) "." } }
                 @let left = left_broken(run.results.as_ref().and_then(|results| results.aftermath.as_ref()));
                 @if !left.is_empty() { p { "Left broken in the end: " (left) "." } }
-                details open[run.faults.len() <= UNFOLDED] {
-                    summary { "Every fault (" (count(run.faults.len() as u64)) ")" }
+                details open[has_doubt] {
+                    summary { "The evidence of each fault (" (count(run.faults.len() as u64)) ")" }
                     (fault_table(&run.faults))
+                    @for family in families.iter().filter(|it| !it.evidence().is_empty()) { p.hint { (family.nemesis) " in all: " (family.evidence()) } }
+                    @let cost = proxies(run.results.as_ref().and_then(|results| results.proxies));
+                    @if !cost.is_empty() { p.hint { "The proxies through which the nodes reach each other " (cost) "." } }
                 }
             }
         }
@@ -85,7 +93,7 @@ fn fault_table(faults: &[Fault]) -> Markup {
                     @if !fault.parameters.is_empty() { br; small { (parameters(fault)) } } }
                 td { (fault.target) @if !fault.nodes.is_empty() { br; small { (fault.nodes.join(" ")) } } }
                 (effect(fault.evidence.effect))
-                td { (super::prose(&fault.evidence.note)) (numbers(fault)) }
+                td { (super::prose(&fault.evidence.note)) (numbers(fault.evidence.numbers.iter().collect())) }
             } } }
         } }
         @if faults.len() > FAULTS { p.hint { (plural((faults.len() - FAULTS) as u64, "more fault is", "more faults are")) " in schedule.json." } }
@@ -108,21 +116,19 @@ fn lasted(fault: &Fault) -> String {
 
 fn effect(effect: Effect) -> Markup {
     let (class, text) = match effect {
-        Effect::Installed => ("good", "✓ installed"),
+        Effect::Installed => ("good", "✓ took effect"),
         Effect::Skipped => ("muted", "– skipped"),
         Effect::Indeterminate => ("doubt", "? not shown"),
     };
     html! { td class={ "verdict " (class) } { (text) } }
 }
 
-/// Returns the detailed evidence of a fault, folded, because there may be a number for each link.
-fn numbers(fault: &Fault) -> Markup {
-    let numbers = &fault.evidence.numbers;
+fn numbers(numbers: Vec<(&String, &u64)>) -> Markup {
     html! {
         @if !numbers.is_empty() {
             details.numbers {
-                summary { (plural(numbers.len() as u64, "number", "numbers")) }
-                @for (name, number) in numbers { span { (words(name)) " " b { (count(*number)) } } " " }
+                summary { "Counters" }
+                @for (name, number) in numbers { span { (words(crate::glossary::count(name))) " " b { (count(*number)) } } " " }
             }
         }
     }

@@ -1,4 +1,4 @@
-//! The rows of the first screen of the HTML page that explain the run.
+//! The rows of the HTML page that explain the run.
 
 use super::{prose, violation::anchor};
 use crate::{
@@ -18,16 +18,18 @@ const SAID_MAX: usize = 8;
 /// The greatest length of a key.
 const KEY: usize = 60;
 
-/// Returns the rows, which belong into a `dl`.
-pub fn rows(explanation: &Explanation) -> Markup {
+/// Returns the rows below the verdict. Like all others, they belong into a `dl`.
+pub fn conclusion(explanation: &Explanation) -> Markup {
     html! {
         @if let Some(violation) = &explanation.violation { (self::violation(violation)) }
         (causes(explanation))
-        @if let Some(crash) = &explanation.crash {
-            dt { "Before" }
-            dd { a href="#crash" { "The restarts, disk faults and files of " (crash.node) } }
-        }
         @if let Some(race) = &explanation.race { (super::race::row(race)) }
+    }
+}
+
+pub fn rows(explanation: &Explanation) -> Markup {
+    html! {
+        @match &explanation.violation { Some(violation) => (faults(violation)), None => (causes(explanation)) }
         @if let Some(certain) = &explanation.certain { dt { "Certain" } dd { (prose(certain)) } }
         @if let Some(proof) = &explanation.proof { (self::proof(proof)) }
         @if !explanation.commands.is_empty() {
@@ -63,10 +65,15 @@ pub fn circumstances(violation: &ExplainedViolation) -> Markup {
             dt { "It said" }
             dd { @for line in violation.said.iter().take(SAID_MAX) { div { code { (line) } } } }
         }
-        @if let Some(outage) = &violation.outage { (self::outage(outage)) } @else {
+        @if let Some(outage) = &violation.outage { (self::outage(outage)) } @else if let Some(node) = &violation.node {
             dt { "Node" }
-            dd { @match &violation.node { Some(node) => (describe(node)), None => "not recorded" } }
+            dd { (describe(node)) }
         }
+    }
+}
+
+fn faults(violation: &ExplainedViolation) -> Markup {
+    html! {
         dt { "Faults" }
         dd { @if violation.faults.is_empty() { (no_faults(violation)) }
             @for fault in violation.faults.iter().take(FAULTS_MAX) { div { (describe_fault(fault)) } }
@@ -79,8 +86,7 @@ fn outage(outage: &Outage) -> Markup {
     html! {
         dt { "Outage" }
         dd { (outage.period()) }
-        dt { "Leader" }
-        dd { (outage.who_led()) }
+        @if let Some(leaders) = outage.who_led() { dt { "Leader" } dd { (leaders) } }
         dt { "Errors" }
         dd { (prose(&outage.what_failed())) }
     }

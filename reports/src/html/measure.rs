@@ -81,7 +81,7 @@ fn recoveries(availability: &Availability, faults: &[Fault]) -> Markup {
             details open[availability.recoveries.len() <= 6] {
                 summary { "Time to the next success after each fault and each heal" }
                 div.scroll { table {
-                    thead { tr { th.number { "At" } th { "Edge" } th { "Fault" } th.number { "Next success after" } } }
+                    thead { tr { th.number { "At" } th { "Event" } th { "Fault" } th.number { "Next success after" } } }
                     tbody { @for recovery in availability.recoveries.iter().take(ROWS) { tr {
                         td.number { (at(recovery.time)) }
                         td { (recovery.edge) }
@@ -105,7 +105,7 @@ pub fn operations(run: &Run) -> Markup {
                 p { "No operation was recorded." }
             } @else {
                 (latency_table(stats))
-                p.hint { "Latencies are those of ok operations. Fail: certainly did not happen. Info: the outcome is unknown, or a command has failed with an excuse." }
+                p.hint { "Latencies are those of ok operations. A failed one certainly did not happen. An unknown one may have, or is a command that has failed with an excuse." }
             }
             (errors(run))
         }
@@ -118,7 +118,7 @@ fn latency_table(stats: &Stats) -> Markup {
         |f: &str, outcome: &str| count(stats.operations.get(f).and_then(|f| f.get(outcome)).copied().unwrap_or(0));
     html! {
         div.scroll { table {
-            thead { tr { th { "Function" } th.number { "ok" } th.number { "fail" } th.number { "info" }
+            thead { tr { th { "Operation" } th.number { "ok" } th.number { "failed" } th.number { "unknown" }
                 @for name in &names { th.number { (name) } } } }
             tbody { @for f in stats.operations.keys() { tr {
                 td { code { (f) } }
@@ -159,7 +159,7 @@ fn errors(run: &Run) -> Markup {
             details open[errors.len() <= 8] {
                 summary { "Errors of operations (" (errors.len()) " kinds)" }
                 div.scroll { table {
-                    thead { tr { th.number { "Times" } th { "Outcome" } th { "Function" } th { "Error" } } }
+                    thead { tr { th.number { "Times" } th { "Outcome" } th { "Operation" } th { "Error" } } }
                     tbody { @for ((outcome, f, error), times) in errors.iter().take(ERRORS) { tr {
                         td.number { (count(*times)) }
                         td { (outcome) }

@@ -1,5 +1,5 @@
 //! `report.html`: everything about a run on one page. The page needs only a browser, but no network, server or other
-//! files. It begins with the verdict, followed by the reasons and the evidence.
+//! files. It begins with the verdict, the proof of a violation, and the charts.
 
 mod appendix;
 mod columns;
@@ -34,7 +34,7 @@ use crate::{
 };
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use std::path::Path;
-use whitewater_model::{store::read_json, verdict::Reason};
+use whitewater_model::{checker::Witness, store::read_json, verdict::Reason};
 
 pub const STYLE: &str = include_str!("page.css");
 pub const COPY: &str = include_str!("script/copy.js");
@@ -100,22 +100,27 @@ fn page(run: &Run, records: &Records) -> Markup {
     let has_failed = failure.is_some();
     let nearby = timeline.map_or(&[][..], |it| &it.nearby);
     let happenings = html! { @if has_times { (happenings::section(run, &output, nearby, failure)) } };
+    let story = explanation.as_ref().and_then(|it| it.story.as_ref()).map(path::story).unwrap_or_default();
+    let proof = violation::section(run, &headline.reason);
+    // The proof of a failed program is its message, which the verdict has.
+    let has_witness = run.violations().first().is_some_and(|(_, violation)| violation.witness != Witness::None);
     let body = html! {
         main {
-            (masthead(run, &headline, explanation.as_ref()))
+            (masthead(run, &headline, explanation.as_ref().filter(|_| explained.is_some())))
+            @if has_witness { (proof) (story) } @else { (story) (proof) }
+            @if let Some(crash) = explanation.as_ref().and_then(|it| it.crash.as_ref()) { (crash::section(crash)) }
+            (charts(run, records, lines))
+            (about(run, explanation.as_ref()))
             @if let Some(timeline) = timeline { (path::section("path", timeline, records.nodes)) }
             @if let Ok(followed) = read_json(&run.dir.followed()) { (path::section("followed", &followed, records.nodes)) }
-            @if let Some(crash) = explanation.as_ref().and_then(|it| it.crash.as_ref()) { (crash::section(crash)) }
             @if has_times { (second::section(run, records)) }
-            (violation::section(run, &headline.reason))
             (messages::section(run))
             @if has_failed { (happenings) }
-            (evidence::checkers(run))
-            (evidence::faults(run))
-            (proof::section(run))
             (measure::availability(run))
             (measure::operations(run))
-            (charts(run, records, lines))
+            (proof::section(run))
+            (evidence::checkers(run))
+            (evidence::faults(run))
             @if !has_failed { (happenings) }
             (history::section(run))
             (appendix::how_to_read(run))
@@ -153,15 +158,24 @@ fn masthead(run: &Run, headline: &Headline, explanation: Option<&Explanation>) -
     let tone = Ink::from(headline.tone).class();
     let reason =
         run.results.as_ref().map_or_else(|| Reason::new(&headline.reason), |results| reason_of(results, &run.dir));
-    let terms = run.results.as_ref().map(crate::glossary::of_run).unwrap_or_default();
     let warnings = run.notes.len() + run.results.as_ref().map_or(0, |results| results.warnings.len());
     html! {
         header class={ "masthead " (tone) } {
             h1 { span.sign aria-hidden="true" { (headline.sign) } " " (headline.word) }
             p.reason { (prose(&reason.line)) }
             (verdict::list(&reason))
-            p.line { (run.summary_line()) }
-            dl {
+            p.line { (run.summary_line()) @if warnings > 0 { " · " a href="#warnings" { (plural(warnings as u64, "warning", "warnings")) } } }
+            @if let Some(explanation) = explanation { dl { (explanation::conclusion(explanation)) } }
+        }
+    }
+}
+
+fn about(run: &Run, explanation: Option<&Explanation>) -> Markup {
+    let terms = run.results.as_ref().map(crate::glossary::of_run).unwrap_or_default();
+    html! {
+        section #about {
+            h2 { "About this run" }
+            dl.terms {
                 @if let Some(explanation) = explanation { (explanation::rows(explanation)) }
                 @if !terms.is_empty() {
                     dt { "Terms" }
@@ -174,10 +188,6 @@ fn masthead(run: &Run, headline: &Headline, explanation: Option<&Explanation>) -
                 @if let Some(command) = run.reproduce() {
                     dt { "Reproduce" }
                     dd { (explanation::command("", command)) }
-                }
-                @if warnings > 0 {
-                    dt { "Warnings" }
-                    dd { a href="#warnings" { (plural(warnings as u64, "warning", "warnings")) } " about this run" }
                 }
             }
         }
@@ -214,20 +224,19 @@ fn charts(run: &Run, records: &Records, lines: &[NodeLines]) -> Markup {
         return html! { section #charts { h2 { "The run over time" } p { "The history has no times, and so there are no charts." } } };
     }
     html! {
-        section #charts {
-            h2 { "The run over time" }
+        section #charts aria-label="The run over time" {
+            noscript { p { "The charts need JavaScript; the pictures beside this page show the same." } }
+            @if !run.faults.is_empty() { (chart("faults", "Faults", "while each was in force")) }
+            @if !run.lanes.is_empty() { (chart("roles", "Nodes", if run.has_terms() { "the role of each, with its term" } else { "the state of each" })) }
+            @if !run.operations.is_empty() {
+                (chart("latency", "Latency", "of each operation, at its start"))
+                (chart("throughput", "Availability", "operations per second, and outages"))
+            }
             p.hint.scripted hidden { "Click on a chart to select a time, or an operation. Drag to zoom."
                 button #closer type="button" { "Zoom in" }
                 button #whole type="button" { "Whole run" }
                 button #first type="button" { "First violation" } }
             (moment::table(run, records, lines))
-            noscript { p { "The charts need JavaScript; the pictures beside this page show the same." } }
-            @if !run.faults.is_empty() { (chart("faults", "Faults", "a row for each kind")) }
-            @if !run.lanes.is_empty() { (chart("roles", "Roles", if run.has_terms() { "what each node was; numbers are terms" } else { "what each node was" })) }
-            @if !run.operations.is_empty() {
-                (chart("latency", "Latency", "every operation that matches the search, by the time of its invocation"))
-                (chart("throughput", "Throughput", "completed operations a second; the strip shows when operations succeeded"))
-            }
         }
     }
 }

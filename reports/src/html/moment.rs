@@ -25,9 +25,7 @@ pub fn table(run: &Run, records: &Records, lines: &[NodeLines]) -> Markup {
             label.scripted hidden { "Time " input #at type="range" min="0"; }
             p { strong #moment-time { (at(time)) } ". Faults in force: "
                 span #in-force { @if faults.is_empty() { "none" } @else { (faults.join("; ")) } } }
-            @if run.lanes.is_empty() {
-                @if !run.is_one_machine() { p.hint { "The roles of the nodes were not recorded." } }
-            } @else {
+            @if !run.lanes.is_empty() {
                 div.scroll { table {
                     thead { tr { th { "Node" } th { "Role" } th.number { "Term" } th.number { "Commit index" } th.number { "Last entry" } @if has_messages { th { "Last messages to others" } }
                         th { "Last lines of its log" } } }

@@ -2,8 +2,8 @@
 
 use super::prose;
 use crate::{
-    explanation::{Path, PathStep, PathStepKind as Kind, Paths},
-    text::at_exactly,
+    explanation::{Path, PathStep, PathStepKind as Kind, Paths, Story},
+    text::{at, at_exactly},
 };
 use maud::{Markup, html};
 use whitewater_explain::timeline::Party;
@@ -18,6 +18,17 @@ const LEVEL: usize = 13;
 struct Lines<'a> {
     names: Vec<&'a str>,
     distance: usize,
+}
+
+pub fn story(story: &Story) -> Markup {
+    html! { section #story {
+        h2 { (prose(&story.heading())) }
+        ol { @for step in &story.steps { li class=(if step.fault.is_some() { "fault" } else { class(step.kind) }) {
+            time { (at(step.time)) }
+            span { (prose(&step.text)) @if let Some(detail) = step.detail() { br; small { code { (detail) } } } }
+        } } }
+        p.hint { (prose(&story.notes.join(" "))) }
+    } }
 }
 
 /// `nodes` get a line even if the bytes never came there. The facts of the first path are at the top of the page.
@@ -36,8 +47,8 @@ pub fn section(id: &str, paths: &Paths, nodes: &[String]) -> Markup {
             }
             p.hint { (prose(&paths.notes.join(" "))) }
         } }
-        @for exchange in paths.exchanges.iter().map(|it| &it.path) { section {
-            h2 { "The messages around " (prose(&exchange.title)) }
+        @for exchange in paths.exchanges.iter().map(|it| &it.path) { details {
+            summary { "The messages around " (prose(&exchange.title)) }
             (picture(exchange, nodes))
         } }
     }

@@ -1,21 +1,22 @@
 //! The result of a search as text, and in the files of its folder.
 
+mod entry;
 mod functions;
 mod page;
 mod points;
+mod progress;
+mod text;
+
+pub use text::text;
 
 use crate::{
-    Ended, Headline,
-    lead::Lead,
-    text::{count, duration_of, from_here, plural},
-    verdict,
-    wrap::{COLUMNS, beside},
+    Ended, Headline, Tone,
+    text::{count, plural},
 };
 use std::{fs, path::Path, time::Duration};
 use whitewater_model::{
     checker::{Results, Verdict},
     exit::Exit,
-    store::RunDir,
 };
 use whitewater_search::search::{Account, Finding, Group, MESSAGES_MAX, PRINTED_MAX, State, Undecided, printed_folder};
 
@@ -26,16 +27,14 @@ fn ends(Account { clean, with_finding, undecided, .. }: &Account) -> String {
 
 /// Returns a sentence that says how many trials were deterministic.
 fn worlds(state: &State) -> String {
-    let (simulated, branches) = (state.deterministic_trials, count(state.branches));
-    let real = plural(state.trials.saturating_sub(simulated), "trial was", "trials were");
-    let simulated = match simulated {
-        0 => String::new(),
-        trials => {
-            format!(", and {} deterministic, of which {branches} repeated a prefix of another one", count(trials))
-        }
-    };
+    let simulated = state.deterministic_trials;
+    let real = count(state.trials.saturating_sub(simulated));
     let reason = state.real_because.as_ref().map(|reason| format!("; the search chose real trials, because {reason}"));
-    format!("{real} real{simulated}{}", reason.unwrap_or_default())
+    format!(
+        "{} ran in a simulation, and {real} in real time{}",
+        plural(simulated, "trial", "trials"),
+        reason.unwrap_or_default()
+    )
 }
 
 /// Returns words such as `breadth 4, episodes 9`, with the trials of each source.
@@ -57,7 +56,6 @@ fn evidence(finding: &Finding) -> String {
     let (trials, faults) =
         (plural(finding.trials, "trial", "trials"), plural(finding.faults as u64, "fault", "faults"));
     let faults = match finding.is_shrunk {
-        true if finding.rounds > 1 && finding.faults > 0 => format!("shrunk to {faults} in each round"),
         true => format!("shrunk to {faults}"),
         false if finding.faults <= 1 => faults,
         false => format!("{faults}, not shrunk, so some may not matter"),
@@ -65,8 +63,11 @@ fn evidence(finding: &Finding) -> String {
     let replays = finding.replays.map_or("not replayed".to_owned(), |rate| {
         format!("came back in {} of {}", rate.shown, plural(rate.trials.into(), "replay", "replays"))
     });
-    let rounds =
-        if finding.rounds > 1 { format!("; the saved test has {} rounds", finding.rounds) } else { String::new() };
+    let rounds = if finding.rounds > 1 {
+        format!("; the saved test repeats its faults {} times", finding.rounds)
+    } else {
+        String::new()
+    };
     let source = finding.source.as_ref().map(|name| format!(" (source: {name})")).unwrap_or_default();
     format!("seen in {trials}, first after {:.0} s{source}; {faults}; {replays}{rounds}", finding.first_s)
 }
@@ -108,61 +109,13 @@ fn warnings(state: &State) -> Vec<String> {
         .collect()
 }
 
-fn accepted(is_accepted: bool) -> &'static str {
-    if is_accepted { " (accepted)" } else { "" }
-}
-
-pub fn text(state: &State, folder: &Path) -> String {
-    let worked: u64 = state.coverage.faults.values().map(|tally| tally.worked).sum();
-    let (trials, spent) =
-        (plural(state.trials, "trial", "trials"), duration_of(Duration::from_secs(state.spent_s as u64)));
-    let mut text = beside("tried      ", &format!("{trials} with {} in {spent}", plural(worked, "fault", "faults")));
-    text += &beside("trials     ", &ends(&state.account));
-    text += &beside("world      ", &worlds(state));
-    text.extend(sources(state).map(|sources| beside("sources    ", &sources)));
-    text += &beside("seen       ", &trend(state));
-    text += &beside("events     ", &events(state));
-    text.extend(points::tables(state).map(|table| beside(&format!("{:11}", table.label), &table.sentence())));
-    let [faults, workloads, _] = state.coverage.unreached();
-    let variants = state.untested_variants().into_iter().map(|name| format!("the variant {name}"));
-    let actions = state.coverage.untested_actions().into_iter().map(|name| format!("the action {name}"));
-    let untested =
-        Vec::from_iter(variants.chain(actions).chain([faults, workloads].concat().into_iter().map(str::to_owned)));
-    text += &match untested.join(", ") {
-        names if names.is_empty() => names,
-        names if state.has_open_finding() => {
-            beside("later      ", &format!("after the repair, search again to test {names}"))
-        }
-        names => beside("not tested ", &names),
-    };
-    warnings(state).iter().for_each(|warning| text += &beside("warning    ", warning));
-    for (kind, group) in state.groups() {
-        text += &format!("\n{}", beside("?    ", &undecided(kind, &group)));
-        text.extend(group.reproduce.map(|reproduce| format!("{reproduce}\n")));
+/// A search that has hardly begun must not look like a complete one, although its exit code is the same.
+fn headline(state: &State, exit: Exit) -> Headline {
+    let usual = Headline::new(&Results { verdict: Verdict::Valid, exit_code: exit.into(), ..Results::default() });
+    match exit == Exit::Valid && progress::Progress::of(state).is_early() {
+        true => Headline { word: "VALID SO FAR", sign: "…", tone: Tone::Doubt, ..usual },
+        false => usual,
     }
-    for finding in &state.findings {
-        let sign = format!("{} {:<2} ", if finding.is_accepted { '–' } else { '✗' }, finding.number);
-        text += &format!("\n{}", beside(&sign, &(finding.title() + accepted(finding.is_accepted))));
-        for (position, case) in finding.cases.iter().enumerate() {
-            if finding.cases.len() > 1 {
-                text += &beside("   · ", &(finding.name_of(case) + accepted(case.is_accepted)));
-            }
-            text += &beside("     ", &case.observed.summary);
-            text.extend((position == 0).then(|| beside("     ", &evidence(finding))));
-            text += &format!("{}\n", case.reproduce);
-        }
-    }
-    text += &format!("\nreport  {}\n", from_here(&folder.join(page::FILE)).display());
-    let (exit, mut reason) = state.verdict_in_parts();
-    if let Some(finding) = state.findings.iter().find(|finding| !finding.is_accepted)
-        && let Some(Lead { cause, command }) = Lead::read(&RunDir::new(finding.folder(folder, 0).join("run")))
-    {
-        text += &format!("\nto explain finding {}, run\n{command}\n", finding.number);
-        reason.remarks.splice(0..0, cause.map(|cause| format!("finding {}, {cause}", finding.number)));
-    }
-    let Headline { sign, word, .. } =
-        Headline::new(&Results { verdict: Verdict::Valid, exit_code: exit.into(), ..Results::default() });
-    format!("{text}\n{}", verdict::text(&format!("{sign} {word}"), &reason, exit, COLUMNS))
 }
 
 /// Writes the page and the JUnit file into the folder of a search.
@@ -214,6 +167,37 @@ mod tests {
     use super::*;
     use serde_json::json;
 
+    fn crash(number: u32, message: &str, caller: &str, first_s: f64) -> Finding {
+        let signature = json!({"kind": "", "nemeses": []});
+        let symptom = json!({"checker": "processes", "property": ""});
+        let case = json!({
+            "identity": {"symptom": "crash", "message": message, "frames": [caller]}, "signature": signature, "earlier_kind": "",
+            "symptom": symptom, "summary": message, "is_accepted": false, "reproduce": format!("findings/{number}/run"),
+        });
+        let finding = json!({
+            "number": number, "signature": signature, "symptom": symptom, "symptoms": [], "summary": "", "cases": [case],
+            "trials": 1, "first_s": first_s, "is_shrunk": true, "is_accepted": false, "faults": 0, "reproduce": "",
+        });
+        serde_json::from_value(finding).expect("a finding")
+    }
+
+    #[test]
+    fn one_message_or_one_trial_is_one_entry_that_has_each_run() {
+        let findings = vec![
+            crash(1, "the log has no snapshot", "load", 1.0),
+            crash(2, "the peer is gone", "send", 1.0),
+            crash(3, "index out of range", "apply", 2.0),
+            crash(4, "the log has no snapshot", "restore", 3.0),
+            crash(5, "index out of range", "vote", 4.0),
+        ];
+        let state = State { findings, ..State::default() };
+        assert_eq!(Vec::from_iter(entry::entries(&state.findings).iter().map(|it| it.first.finding.number)), [1, 3, 5]);
+        for report in [text(&state, Path::new("none"), false), page::page(&state, Path::new("none"), None)] {
+            assert!((1..=5).all(|number| report.contains(&format!("findings/{number}/run"))), "{report}");
+            assert!(report.contains("the peer is gone"), "{report}");
+        }
+    }
+
     #[test]
     fn each_report_names_the_variant_and_the_command_of_a_finding() {
         let signature = json!({"kind": "outage", "nemeses": []});
@@ -236,7 +220,7 @@ mod tests {
         let [page, junit] =
             [page::FILE, "junit.xml"].map(|name| fs::read_to_string(folder.path().join(name)).expect(name));
         assert!(page.contains("&lt;no answer&gt;") && page.contains("entry 1 matches nothing"));
-        for report in [page, junit, text(&state, folder.path())] {
+        for report in [page, junit, text(&state, folder.path(), false)] {
             assert!(report.contains("in the variant safe") && report.contains("again"), "{report}");
         }
     }

@@ -1,9 +1,16 @@
 //! The page of a search. All texts of runs are escaped, and the page loads nothing.
 
-use super::{accepted, ends, events, evidence, trend, undecided, warnings};
+use super::{
+    ends,
+    entry::{Entry, Member, entries},
+    events, evidence,
+    progress::Progress,
+    trend, undecided, warnings,
+};
 use crate::{
     Explanation, Headline, Question, glossary,
     html::{COPY, POLICY, STYLE, explanation, frame, prose},
+    lead::Lead,
     paint::Ink,
     text::from_here,
     verdict,
@@ -13,25 +20,24 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     path::Path,
 };
-use whitewater_model::{
-    checker::{Results, Verdict},
-    store::RunDir,
-};
-use whitewater_search::search::{Case, Finding, State, Tally};
+use whitewater_search::search::{State, Tally};
 
 pub const FILE: &str = "report.html";
 const MORE_STYLE: &str = "main > h2 { margin-top: 40px; } svg { max-width: 100%; }
 polyline { fill: none; stroke: var(--ok); stroke-width: 1.5; } .muted, .violation.muted h3 { color: var(--muted); }
 .violation.muted { border-left-color: var(--muted); } .violation, .events td { overflow-wrap: anywhere; }
+.shares { display: grid; grid-template-columns: repeat(auto-fit, minmax(min(400px, 100%), 1fr)); gap: 8px 24px; }
+.shares progress { display: block; width: 100%; height: 22px; accent-color: var(--ok); }
 .columns { display: flex; flex-wrap: wrap; gap: 16px 48px; align-items: start; } .columns table { width: auto; min-width: 0; }";
 /// The size of the chart, and the room for its scale on the left and on top, in pixels.
 const CHART: (f64, f64) = (600.0, 120.0);
 const MARGIN: (f64, f64) = (44.0, 8.0);
 
 pub fn page(state: &State, folder: &Path, coverage: Option<&super::functions::Coverage>) -> String {
-    let (exit, reason) = state.verdict_in_parts();
-    let Headline { word, sign, tone, .. } =
-        Headline::new(&Results { verdict: Verdict::Valid, exit_code: exit.into(), ..Results::default() });
+    let (exit, mut reason) = state.verdict_in_parts();
+    let Headline { word, sign, tone, .. } = super::headline(state, exit);
+    let untried = state.untried();
+    reason.remarks.retain(|remark| !untried.contains(remark));
     let head = html! {
         title { (word) " · Search in " (state.system) }
         style { (PreEscaped(STYLE)) (PreEscaped(MORE_STYLE)) }
@@ -40,9 +46,10 @@ pub fn page(state: &State, folder: &Path, coverage: Option<&super::functions::Co
         header class={ "masthead " (Ink::from(tone).class()) } {
             h1 { span.sign aria-hidden="true" { (sign) } " " (word) }
             p.reason { "Search in " (state.system) ": " (prose(&reason.line)) }
+            @if !state.has_open_finding() { (Progress::of(state).bars()) }
             @if state.findings.is_empty() { (verdict::list(&reason)) }
         }
-        @for one in &state.findings { (finding(one, folder)) }
+        @for one in &entries(&state.findings) { (entry(one, folder)) }
         h2 { "The trials" }
         p {
             "Seed " (state.seed) ", " (format!("{:.0}", state.spent_s)) " s"
@@ -59,9 +66,10 @@ pub fn page(state: &State, folder: &Path, coverage: Option<&super::functions::Co
         h2 { "New situations over time" }
         p { (trend(state)) "." }
         @if !state.coverage.discoveries().is_empty() { (chart(state)) }
-        h2 { @if state.has_open_finding() { "Not reached yet" } @else { "Never reached" } }
+        h2 { "Not tested" }
+        @for remark in &untried { p { (remark) } }
         @for (what, names) in ["Faults", "Workloads", "Situations"].into_iter().zip(state.coverage.unreached()) {
-            p { b { (what) ": " } @if names.is_empty() { "none" } @else { (prose(&Vec::from_iter(names.iter().map(|name| glossary::situation(name))).join(", "))) } }
+            @if !names.is_empty() { p { b { (what) ": " } (prose(&Vec::from_iter(names.iter().map(|name| glossary::situation(name))).join(", "))) } }
         }
         @if !state.untested_variants().is_empty() { p { b { "Variants: " } (state.untested_variants().join(", ")) } }
         h2 { "Tried" }
@@ -79,31 +87,38 @@ pub fn page(state: &State, folder: &Path, coverage: Option<&super::functions::Co
     frame(POLICY, head, html! { main { (body) } footer {} script type="module" { (PreEscaped(COPY)) } }).into_string()
 }
 
-fn finding(finding: &Finding, folder: &Path) -> Markup {
+fn entry(Entry { first, others }: &Entry, folder: &Path) -> Markup {
     html! {
-        article.violation.muted[finding.is_accepted] {
-            h3 { (finding.number) ". " (prose(&finding.title())) (accepted(finding.is_accepted)) }
-            p.muted { (evidence(finding)) "." }
-            @for (position, one) in finding.cases.iter().enumerate() {
-                (case((one, (finding.cases.len() > 1).then(|| finding.name_of(one))), folder, &finding.folder(Path::new(""), position)))
-            }
-            @for symptom in finding.symptoms_without_case() { p { b { (symptom) } " has no saved run." } }
+        article.violation.muted[first.finding.is_accepted] {
+            h3 { (first.finding.number) ". " (prose(&first.headline(folder))) }
+            (member(first, folder))
+            @for (other, relation) in others { details.related {
+                summary { (prose(&other.subheading(*relation, first, folder))) }
+                (member(other, folder))
+            } }
         }
     }
 }
 
-/// Shows a case, whose files are at this place in the folder of the search.
-fn case((case, name): (&Case, Option<String>), folder: &Path, place: &Path) -> Markup {
-    let (run, link) = (folder.join(place).join("run"), place.display().to_string());
-    let explanation = Explanation::read(&RunDir::new(&run), &Question::Run, &from_here(&run).display().to_string());
+fn member(member: &Member, folder: &Path) -> Markup {
+    let (finding, run) = (member.finding, member.run(folder));
+    let link = finding.folder(Path::new(""), member.position).display().to_string();
+    let explanation = Explanation::read(&run, &Question::Run, &from_here(run.path()).display().to_string());
     html! {
-        p { @if let Some(name) = name { b { (name) } (accepted(case.is_accepted)) ": " } (prose(&case.observed.summary)) }
+        @if let Some(faults) = member.faults(folder) { p { "It happened " (prose(&faults)) "." } }
         @if let Ok(explained) = &explanation { dl.terms {
             @if let Some(violation) = &explained.violation { (explanation::circumstances(violation)) }
             (explanation::causes(explained))
         } }
-        (explanation::command("", &case.reproduce))
+        @if let Some(lead) = Lead::read(&run) { (explanation::command("the steps that led to it", &lead.command)) }
+        (explanation::command("run it again", &member.case().reproduce))
         p { a href={ (link) "/run/report.html" } { "Report of its run" } " · " a href={ (link) "/test.toml" } { "Saved test" } }
+        details {
+            summary { "How the search found it" }
+            p { (finding.name_of(member.case())) ": " (prose(&member.case().observed.summary)) }
+            p { (prose(&finding.title())) "; " (evidence(finding)) "." }
+        }
+        @if member.position == 0 { @for symptom in finding.symptoms_without_case() { p { b { (symptom) } " has no saved run." } } }
     }
 }
 

@@ -187,6 +187,7 @@ pub fn run(simulation: &Simulation, used: Option<&mut UsedFiles>, probes: &Probe
         ticks: 0,
         end: None,
     };
+    kernel.network.captured = probes.timeline.as_ref().is_some_and(|it| it.has_packets).then(Vec::new);
     kernel.start(simulation)?;
     linux::process::tick(TICK);
     let end = kernel.simulate();
@@ -202,7 +203,7 @@ pub fn run(simulation: &Simulation, used: Option<&mut UsedFiles>, probes: &Probe
     }
     kernel.missing_for.retain(|_, processes| processes.is_empty());
     kernel.recorder.so_far.unneeded_files = kernel.missing_for.into_keys().collect();
-    kernel.timeline.map(timeline::Timeline::finish).transpose()?;
+    kernel.timeline.map(|timeline| timeline.finish(&mut kernel.network)).transpose()?;
     Ok(Probed {
         logs: kernel.appended.into_logs(),
         outcome: Outcome { end, fingerprint: kernel.recorder.fingerprint() },

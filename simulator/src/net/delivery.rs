@@ -40,7 +40,7 @@ impl Network {
     }
 
     pub fn release(&mut self, ends: [SocketAddr; 2]) {
-        self.held.remove(&ends).into_iter().flatten().for_each(|(from, packet)| self.transmit(from, packet));
+        self.held.remove(&ends).into_iter().flatten().for_each(|(from, packet)| self.forward(from, packet));
     }
 
     pub fn is_held(&self, ends: [SocketAddr; 2]) -> bool {
@@ -63,6 +63,18 @@ impl Network {
     }
 
     pub(super) fn transmit(&mut self, from: HostId, packet: Packet) {
+        if let Some(captured) = &mut self.captured {
+            let mut copy = packet.clone();
+            // Without aliases, both directions of a connection have the same addresses.
+            if let Some(way) = self.hosts[from].direct.get(&packet.to.ip()) {
+                copy.to.set_ip(way.ends[1].into());
+            }
+            captured.push((self.now, copy.into_capture()));
+        }
+        self.forward(from, packet);
+    }
+
+    fn forward(&mut self, from: HostId, packet: Packet) {
         if let Some(waiting) = self.held.get_mut(&[packet.from, packet.to]) {
             return waiting.push((from, packet));
         }

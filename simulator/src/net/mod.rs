@@ -57,6 +57,8 @@ pub struct Network {
     held: BTreeMap<[SocketAddr; 2], Vec<(HostId, Packet)>>,
     /// By the number of the splicer.
     pub moved: FxHashMap<u16, splice::Moved>,
+    /// If packets are recorded: those that the timeline lacks, each with its time.
+    pub captured: Option<Vec<(i64, Vec<u8>)>>,
 }
 
 #[derive(Default)]
@@ -140,6 +142,7 @@ impl Network {
             rng,
             held: BTreeMap::new(),
             moved: FxHashMap::default(),
+            captured: None,
         }
     }
 

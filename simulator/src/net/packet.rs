@@ -53,6 +53,17 @@ impl Packet {
         Segment { from, to, tcp, data: &self.data }.encode().expect("sockets limit the length of their packets")
     }
 
+    /// Returns the bytes for Wireshark, which cannot know the unit of windows. `::1` becomes 127.0.0.1.
+    pub fn into_capture(mut self) -> Vec<u8> {
+        if let Some(header) = &mut self.header {
+            header.window = header.window.min(u16::MAX.into()) * WINDOW_UNIT;
+        }
+        for end in [&mut self.from, &mut self.to].into_iter().filter(|end| end.is_ipv6()) {
+            end.set_ip(Ipv4Addr::LOCALHOST.into());
+        }
+        self.encode().split_off(OFFLOAD_BYTES)
+    }
+
     /// Returns `None` if the packet is damaged.
     pub fn decode(bytes: &[u8]) -> Option<Packet> {
         let Segment { from, to, tcp, data } =

@@ -24,6 +24,10 @@ pub fn find_needed(replays: &Replays, subject: &Accusation) -> Result<(), Failur
     // Other faults may cause the same bug at another time, and would be taken for the cause of this violation.
     let tolerance = replays.test.fail_over().as_nanos() as u64 / 2;
     let is_same = |start: &u64| own.iter().any(|own| own.abs_diff(*start) <= tolerance);
+    // The same bug may hit another order or job, under other faults.
+    let clue = |it: &Accusation| reports::Clue::of_failure(it).into_iter().next();
+    let is_subject = |it: &Accusation| it.is_same_bug(subject) && clue(it) == clue(subject);
+    eprintln!("trying the run with fewer faults");
     let deadline = Instant::now() + replays.budget / SHARE;
     let replay = |change: &str, faults: &[PlannedFault]| {
         if Instant::now() > deadline {
@@ -33,13 +37,13 @@ pub fn find_needed(replays: &Replays, subject: &Accusation) -> Result<(), Failur
             Ok(None) => return Ok(None),
             Ok(Some(replay)) => {
                 let results = read_json(&replay.run.results()).map_err(Failure::trouble)?;
-                starts(&replay.run, &results, |it| it.is_same_bug(subject)).iter().any(is_same)
+                starts(&replay.run, &results, is_subject).iter().any(is_same)
             }
             // The runner refuses some parts of a schedule.
             Err(failure) if failure.exit == Exit::BadInput => false,
             Err(failure) => return Err(failure),
         };
-        eprintln!("a replay {change}: the violation is {}", if has_shown { "there" } else { "gone" });
+        replays.tell(&format!("a replay {change}: the violation is {}", if has_shown { "there" } else { "gone" }));
         Ok(Some(has_shown))
     };
     let needed = NeededFaults::find(subject, &replays.faults, &begun.map(|fault| fault.id).collect(), replay)?;

@@ -91,6 +91,6 @@ impl Simulations<'_> {
             Replayed::Gone => "the violation is gone",
             Replayed::Unclear => "another failure",
         };
-        eprintln!("replay {}: {lost} lost from {time} on{seed}: {result}", self.count);
+        self.replays.tell(&format!("replay {}: {lost} lost from {time} on{seed}: {result}", self.count));
     }
 }

@@ -17,6 +17,7 @@ struct Explainer {
     name: String,
     question: Question,
     budget: Option<Duration>,
+    is_verbose: bool,
     /// `None` until a replay is needed.
     replays: Option<Replays>,
 }
@@ -32,7 +33,14 @@ pub fn run(options: &ExplainOptions) -> Result<Exit, Failure> {
         (None, None) => Question::Run,
     };
     let name = from_here(&options.run).display().to_string();
-    let mut explainer = Explainer { run, name, question, budget: options.budget.map(|budget| budget.0), replays: None };
+    let mut explainer = Explainer {
+        run,
+        name,
+        question,
+        budget: options.budget.map(|budget| budget.0),
+        is_verbose: options.verbose,
+        replays: None,
+    };
     if !options.follow.is_empty() || options.capture.is_some() {
         return explainer.show_payloads(options).map(|()| Exit::Valid);
     }
@@ -47,7 +55,9 @@ pub fn run(options: &ExplainOptions) -> Result<Exit, Failure> {
             Err(failure) => warn("no cause was proved", &failure),
         }
     }
-    options.format.print(&explanation, || explanation.text())?;
+    options.format.print(&explanation, || {
+        if options.verbose { explanation.text() + &explanation.details() } else { explanation.text() }
+    })?;
     Ok(Exit::Valid)
 }
 
@@ -62,7 +72,7 @@ impl Explainer {
     }
 
     fn replays(&mut self) -> Result<&Replays, Failure> {
-        let replays = self.replays.take().map_or_else(|| Replays::open(&self.run, self.budget), Ok)?;
+        let replays = self.replays.take().map_or_else(|| Replays::open(&self.run, self.budget, self.is_verbose), Ok)?;
         Ok(self.replays.insert(replays))
     }
 
@@ -107,7 +117,7 @@ impl Explainer {
         }
         let inquiry = Inquiry::of_strings(&self.run, &options.follow).map_err(Failure::bad_input)?;
         let replays = self.replays()?;
-        let replay = timeline::record_unchanged(replays)?;
+        let replay = timeline::record_unchanged(replays, options.capture.is_some())?;
         options.capture.iter().try_for_each(|path| timeline::capture(replays, &replay, path))?;
         if options.follow.is_empty() {
             return Ok(());

@@ -32,6 +32,7 @@ pub struct Replays {
     pub results: Results,
     pub budget: Duration,
     begun: Instant,
+    is_verbose: bool,
 }
 
 /// A replay that has ended. Its folder is deleted with it.
@@ -41,7 +42,7 @@ pub struct Replay {
 }
 
 impl Replays {
-    pub fn open(run: &RunDir, budget: Option<Duration>) -> Result<Replays, Failure> {
+    pub fn open(run: &RunDir, budget: Option<Duration>, is_verbose: bool) -> Result<Replays, Failure> {
         let record = Record::read(run).map_err(Failure::bad_input)?;
         let mut recorded = Recorded::read(run.path(), None).map_err(Failure::bad_input)?;
         if budget.is_none() {
@@ -54,7 +55,23 @@ impl Replays {
         let (test, faults) = recorded.again(Targets::Recorded).map_err(Failure::bad_input)?;
         let begun = Instant::now();
         let test = with_placeholders_if_exact(test, &faults, &recorded);
-        Ok(Replays { run: run.clone(), test, faults, record, results, budget: budget.unwrap_or(BUDGET), begun })
+        Ok(Replays {
+            run: run.clone(),
+            test,
+            faults,
+            record,
+            results,
+            budget: budget.unwrap_or(BUDGET),
+            begun,
+            is_verbose,
+        })
+    }
+
+    /// Prints the result of one replay, if the user wants details.
+    pub fn tell(&self, line: &str) {
+        if self.is_verbose {
+            eprintln!("{line}");
+        }
     }
 
     pub fn time_left(&self) -> Duration {

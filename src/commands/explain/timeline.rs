@@ -14,15 +14,15 @@ pub fn follow_writes(replays: &Replays, mut inquiry: Inquiry) -> Result<(), Fail
         if !inquiry.use_fewer_marks() {
             return Err(inexact(replays, &replay));
         }
-        eprintln!("that replay differs from the run at {}; its marks may have done that", reports::text::at(time));
+        replays.tell(&format!("with longer values, the replay differs from the run at {}", reports::text::at(time)));
         replay = record(replays, inquiry.request())?;
     }
     inquiry.answer(&replay.run).map(drop).map_err(Failure::trouble)
 }
 
 /// Returns a replay with the same bytes as the run.
-pub fn record_unchanged(replays: &Replays) -> Result<Replay, Failure> {
-    let replay = record(replays, Request::default())?;
+pub fn record_unchanged(replays: &Replays, has_packets: bool) -> Result<Replay, Failure> {
+    let replay = record(replays, Request { has_packets, ..Request::default() })?;
     if first_difference(&replays.run, &replay.run).is_some() { Err(inexact(replays, &replay)) } else { Ok(replay) }
 }
 
@@ -33,7 +33,7 @@ pub fn capture(replays: &Replays, replay: &Replay, path: &Path) -> Result<(), Fa
     let events = timeline::read(&replay.run.timeline()).map_err(Failure::machine)?;
     let is_complete =
         write_capture(events, replays.results.epoch, file).map_err(|error| Failure::trouble(named(error)))?;
-    let part = if is_complete { "the messages" } else { "only the first messages, because the timeline was full" };
+    let part = if is_complete { "the packets" } else { "only the first packets, because the timeline was full" };
     eprintln!("{} has {part}", path.display());
     Ok(())
 }
@@ -41,7 +41,13 @@ pub fn capture(replays: &Replays, replay: &Replay, path: &Path) -> Result<(), Fa
 fn record(replays: &Replays, request: Request) -> Result<Replay, Failure> {
     eprintln!("replaying the run to record its messages and file operations");
     let replay = replays.simulate(|test| Simulated::start_recording(test, &replays.faults, request))?;
-    replay.ok_or_else(|| Failure::trouble("the replay did not end in time; a greater --budget gives it more"))
+    let replay =
+        replay.ok_or_else(|| Failure::trouble("the replay did not end in time; a greater --budget gives it more"))?;
+    // A changed program can send other bytes, and still have the same history.
+    match Record::read(&replay.run).map_err(Failure::trouble)?.changed_file(&replays.record) {
+        Some(file) => Err(Failure::trouble(format!("a replay does not repeat the run: {file} has changed"))),
+        None => Ok(replay),
+    }
 }
 
 fn inexact(replays: &Replays, replay: &Replay) -> Failure {

@@ -21,10 +21,12 @@ use whitewater_engine::{
 };
 use whitewater_model::{
     checker::Results,
+    history::Effect,
     shell::quote,
     store::RunDir,
     test::{Packing, RunSpec, Test},
     verdict::{Accusation, Evidence},
+    words::plural,
 };
 use whitewater_plan::recorded::Recorded;
 use whitewater_search::{
@@ -57,14 +59,26 @@ pub fn run(options: &ReplayOptions) -> Result<Exit, Failure> {
     whitewater_plan::no_effect::warn_of_file_system(options.file_system, &test);
     let earlier =
         is_same.then(|| Record::read(&RunDir::new(&recorded.folder))).transpose().map_err(Failure::bad_input)?;
-    let mut series = Program { shows_tests: true }.series(Keep::All)?;
+    // The faults of such a replay are known, and would push its result off the screen.
+    let shows_tests = options.verbose || !is_same;
+    if !shows_tests {
+        eprintln!("replaying the run with its {}", plural(plan.len() as u64, "fault", "faults"));
+    }
+    let mut series = Program { shows_tests }.series(Keep::All)?;
     let (mut number, mut times, mut has_diverged) = (0, 0, false);
     let before = recorded.results().map(|results| Expected::of(&RunDir::new(&recorded.folder), results));
+    if let Some([bug]) = before.as_ref().ok().map(|before| &before.bugs[..]) {
+        eprint!("{}", beside("looking for: ", &bug.headline()));
+    }
     let proposal = Proposal::new("replay", (test, plan));
     let outcomes = series.run_all(vec![proposal.clone(); options.times as usize], &mut |outcome| {
         let (results, folder) = (outcome.judged()?, outcome.folder.clone().unwrap_or_default());
         number += 1;
+        if is_same && !options.packed && outcome.exit == Exit::Valid {
+            before.iter().filter(|before| !before.bugs.is_empty()).for_each(|before| print(&before.passing(results)));
+        }
         print(&format!("{number} of {}: {}", options.times, reports::verdict_line(results, &folder)));
+        results.warnings.iter().for_each(|warning| eprint!("{}", beside("warning: ", warning)));
         if !options.packed {
             remember_violation(outcome.exit);
         }
@@ -140,6 +154,7 @@ fn compare(replay: &RunDir, earlier: &Record, recorded: &Recorded) -> Result<boo
 
 /// Runs the same faults with other seeds, until the recorded verdict comes back. Returns the worst exit code.
 fn try_other_seeds(series: &mut Series, mut proposal: Proposal, before: &Expected) -> Result<Exit, Failure> {
+    eprintln!("a change also shifts the timing, so trying {OTHER_SEEDS} other seeds; Ctrl-C stops that");
     let (mut worst, mut is_back, mut tried) = (Exit::Valid, false, 0);
     while !is_back && tried < OTHER_SEEDS && !series.is_interrupted() {
         (proposal.test.seed, tried) = (proposal.test.seed.wrapping_add(1), tried + 1);
@@ -223,9 +238,22 @@ impl<'a> Expected<'a> {
         }
     }
 
+    /// Returns the first line about a replay that is valid. A fault may wait for a message that the program no longer sends.
+    fn passing(&self, replay: &Results) -> String {
+        let felt = |results: &Results| {
+            BTreeSet::from_iter(
+                results.faults.iter().filter(|it| it.evidence.effect == Effect::Installed).map(|it| it.id),
+            )
+        };
+        match felt(self.results).difference(&felt(replay)).count() {
+            0 => "the same faults now pass".to_owned(),
+            vain => format!("the same faults now pass, but {vain} of them no longer took effect"),
+        }
+    }
+
     /// Returns a short text, such as `invalid (raft-safety: Durability)` or `valid`.
     fn phrase(&self) -> String {
-        let named = self.bugs.iter().filter(|it| it.checker != RECOVERY).map(|it| it.symptom().to_string());
+        let named = self.bugs.iter().filter(|it| it.checker != RECOVERY).map(|it| it.symptom().phrase());
         let (verdict, violated) = (self.results.verdict, Vec::from_iter(BTreeSet::from_iter(named)).join(", "));
         match Exit::of(self.results) {
             Exit::Gate if !violated.is_empty() => format!("a missed limit ({violated})"),

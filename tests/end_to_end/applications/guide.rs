@@ -8,9 +8,9 @@ const PAGE: &str = include_str!("../../../docs/applications.md");
 /// For each command: the options that make it independent of the machine's load, its exit code, and texts of its output.
 const EXPECTED: [(&str, i32, &[&str]); 4] = [
     ("", 0, &["worker.py"]),
-    ("--seed 1 --trials 60 --jobs 1 --deterministic", 1, &["order # was charged"]),
-    ("--budget 15m", 0, &["was charged", "the messages around"]),
-    ("", 0, &["1 of 1: VALID"]),
+    ("--seed 1 --trials 60 --jobs 1 --deterministic", 1, &["eventually_charged.sh failed: order "]),
+    ("--budget 15m", 0, &["was charged", "What happened to `order ", "FAULT", "[repeated]"]),
+    ("", 0, &["the same faults now pass"]),
 ];
 
 #[test]

@@ -1,6 +1,7 @@
 //! Applications on a database: faults at messages and on the links of scripts, dependencies, supervisors and hangs.
 
 mod guide;
+mod stories;
 mod suites;
 
 use super::{commands::machine, latest, small_system::SmallSystem};
@@ -61,7 +62,10 @@ fn a_lost_answer_leaves_its_request_executed_and_a_lost_request_does_not() {
     assert_eq!(count(&system, "n1", "reset"), 1);
     let system = system.faults(&[&at_message(LOST, "database answers `ADD` to clients")]);
     assert_has(&system.simulate(OPTIONS, 1), &["was added 2 times"]);
-    assert_has(&system.run("explain", 0), &["as n1 answers `ADD` to clients", "n1 → client, not read: 1", "client: 2"]);
+    assert_has(
+        &system.run("explain", 0),
+        &["as n1 answers `ADD` to clients", "n1 sent `1` to a client, which did not read it", "and got `2`"],
+    );
     assert_has(&system.test(OPTIONS, 254), &["needs --deterministic"]);
     system.faults(&[&at_message(LOST, "clients sends `OTHER`")]).simulate(OPTIONS, 4);
 }

@@ -94,5 +94,5 @@ fn a_fault_can_wait_for_an_assertion() {
     let driver = format!("sleep 2; touch half; {half}; sleep 0.1; rm half");
     let kill = "nemesis = 'kill', target = 'all', when = 'n1 has reached `half*`', start = '0s', duration = '4s'";
     let system = machine("", &[("serial_driver_a", &driver), ("eventually_a", "! ls half")]).faults(&[kill]);
-    assert_says(&system, "--schedule faults.toml", 1, &["eventually_a failed by itself"]);
+    assert_says(&system, "--schedule faults.toml", 1, &["eventually_a failed: exit status"]);
 }

@@ -114,7 +114,7 @@ fn a_deadlock_is_a_violation_but_a_long_sleep_is_none() {
         let first = format!("test -e begun || exec touch begun; {start}");
         account(BUILD, "crossed threads").replace("c/serial_driver_a", "exec", &first)
     };
-    assert_has(&after_a_success("exec").test(OPTIONS, 1), &["failed by itself: its threads are in a deadlock"]);
+    assert_has(&after_a_success("exec").test(OPTIONS, 1), &["failed: its threads are in a deadlock"]);
     let search = "search --system system.toml --deterministic --nemesis preempt --jobs 1 --fail-fast --seed 1";
     assert_has(&after_a_success("exec").run(search, 1), &["failed command (serial_driver_a: deadlock)"]);
     assert_has(&after_a_success("sleep 999;").test(OPTIONS, 4), &["was stopped: it did not end"]);

@@ -63,8 +63,20 @@ impl SmallSystem {
     /// Returns the program with these arguments, in the folder of the system.
     pub fn command(&self, arguments: &str) -> Command {
         let mut command = whitewater();
-        command.current_dir(self.folder()).args(arguments.split_whitespace());
+        command.current_dir(self.folder()).args(crate::with_details(arguments));
         command
+    }
+
+    /// Returns the standard output as a user gets it by default.
+    #[track_caller]
+    pub fn briefly(&self, arguments: &str, code: i32) -> String {
+        let output = whitewater()
+            .current_dir(self.folder())
+            .args(arguments.split_whitespace())
+            .output()
+            .expect("the program starts");
+        crate::assert_exit(&output, code);
+        stdout(&output)
     }
 
     /// Runs the program, demands this exit code, and returns the output with single spaces between its words.

@@ -167,7 +167,7 @@ async fn begin(
         evidence.conclude(&mut results);
         life.save_verdict(&mut results, &mut evidence)?;
     }
-    if !evidence.accusations.is_empty()
+    if (!evidence.accusations.is_empty() || cluster.test().saves_file_operations)
         && let Err(error) = super::check::disks::save_file_operations(&cluster, run, results.epoch)
     {
         watchers.warn(format!("the file operations of the nodes were not saved: {error}"));

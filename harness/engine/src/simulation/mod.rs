@@ -49,6 +49,8 @@ pub struct Request {
     pub marks: Marks,
     /// See [`simulator::timeline::Recording::waits_at`].
     pub waits_at: Option<u64>,
+    #[serde(default)]
+    pub has_packets: bool,
 }
 
 /// A line on the standard output of the second or the third process.

@@ -123,7 +123,8 @@ impl Simulated {
     ///
     /// # Errors
     /// As for [`Simulated::start`].
-    pub fn start_recording(test: RunSpec, faults: &[PlannedFault], request: Request) -> Result<Simulated, Failure> {
+    pub fn start_recording(mut test: RunSpec, faults: &[PlannedFault], request: Request) -> Result<Simulated, Failure> {
+        test.saves_file_operations = true;
         Simulated::start_with(test, faults, None, |record| record.timeline = Some(request))
     }
 

@@ -205,6 +205,18 @@ impl Record {
         }
     }
 
+    /// Returns a file of the system that both runs have read, and whose content differs.
+    #[doc(hidden)]
+    pub fn changed_file(&self, earlier: &Record) -> Option<String> {
+        let (new, old) = self.fingerprint.as_ref().zip(earlier.fingerprint.as_ref())?;
+        let mut of_system =
+            old.inputs.iter().filter(|(path, _)| ![PROGRAM, JOB, Keeping::FILE].contains(&path.as_str()));
+        let (path, _) = of_system.find(|(path, hash)| {
+            new.inputs.get(*path).is_some_and(|now| now != *hash && !now.starts_with(TIME_ONLY))
+        })?;
+        Some(self.project().map_or(path.clone(), |project| project.with_real_paths(path, str::to_owned)))
+    }
+
     fn cause(&self, earlier: &Record, [new, old]: [&Fingerprint; 2]) -> String {
         let is_changed = |(path, hash): &(&String, &String)| new.inputs.get(*path).is_some_and(|now| now != *hash);
         let name = |(path, _): (&String, _)| match path.as_str() {

@@ -58,7 +58,11 @@ fn simulate(run: &RunDir, stop_at_ns: Option<i64>) -> Result<(), String> {
         may_preempt: record.job.open()?.1.iter().any(|fault| fault.kind.traits.is_inside_code),
         coverage: read_json(&runs.join(REACHED_BEFORE)).ok(),
         debugging: sockets.as_ref().map(|sockets| debugging(sockets, &record, &reachable)),
-        timeline: record.timeline.as_ref().map(|it| Recording { file: reachable.timeline(), waits_at: it.waits_at }),
+        timeline: record.timeline.as_ref().map(|it| Recording {
+            file: reachable.timeline(),
+            waits_at: it.waits_at,
+            has_packets: it.has_packets,
+        }),
     };
     enter_namespaces(&record)?;
     show_host(&record).map_err(|error| Obstacle::new("mount the files of a simulation in /etc", error).to_string())?;

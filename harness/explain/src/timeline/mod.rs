@@ -2,14 +2,17 @@
 //!
 //! - `parties`: the node of each process and of each connection.
 //! - `scan`: finds byte strings in the payloads.
-//! - `capture`: writes the messages as a file for Wireshark.
+//! - `payload`: the readable text of a message.
+//! - `capture`: writes the packets as a file for Wireshark.
 
 mod capture;
 mod parties;
+mod payload;
 mod scan;
 
 pub use capture::write_capture;
 pub use parties::{Parties, Party};
+pub use payload::{CUT, readable};
 pub use scan::{Found, Scanner, excerpt};
 pub use simulator::timeline::*;
 pub use whitewater_engine::{marks::Marks, simulation::Request};

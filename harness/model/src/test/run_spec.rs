@@ -15,6 +15,9 @@ pub struct RunSpec {
     /// Set in a control run, which has to show whether these work again and again after its workload.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub abilities_to_repeat: Vec<Ability>,
+    /// Set in a replay for `explain`, which needs them even if the run is valid.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub saves_file_operations: bool,
 }
 
 impl RunSpec {

@@ -82,6 +82,16 @@ impl Accusation {
         Some(format!("{command} failed: {}", self.origin.said.lines().next()?.trim()))
     }
 
+    /// Returns what broke in one sentence, with the words of the program if it has given any.
+    pub fn headline(&self) -> String {
+        match (&self.origin.identity, &self.origin.node, self.origin.said.lines().next()) {
+            (Identity::Crash { .. }, Some(node), Some(line)) if self.checker == PROCESSES => {
+                format!("{node} crashed: {}", line.trim())
+            }
+            _ => self.in_own_words().unwrap_or_else(|| self.summary.clone()),
+        }
+    }
+
     pub fn sentence(&self) -> String {
         if self.checker == RECOVERY { self.summary.clone() } else { format!("{}: {}", self.checker, self.summary) }
     }

@@ -101,7 +101,7 @@ pub fn has_outcome(results: &Results, name: &str, outcome: Outcome) -> bool {
 pub fn summary_of_commands(succeeded: u64) -> String {
     match succeeded {
         0 => "no command succeeded".to_owned(),
-        _ => format!("{succeeded} succeeded, and none failed by itself"),
+        _ => format!("{succeeded} succeeded, and none failed without an excuse"),
     }
 }
 

@@ -187,6 +187,17 @@ impl Identity {
         self.covers(other) && other.covers(self)
     }
 
+    /// Returns whether both are crashes with one message, whoever has called the failing function.
+    #[doc(hidden)]
+    pub fn has_same_message(&self, other: &Identity) -> bool {
+        let (Identity::Crash { message, frames, .. }, Identity::Crash { message: said, frames: found, .. }) =
+            (self, other)
+        else {
+            return false;
+        };
+        !message.is_empty() && message == said && (!needs_place(message) || frames.first() == found.first())
+    }
+
     /// Returns whether it only counts the lines or the messages beyond a limit. Any bug may be among them.
     pub fn is_overflow(&self) -> bool {
         matches!(self, Identity::Property { checker, .. } if checker == LOGS || checker == OWN_CHECK)

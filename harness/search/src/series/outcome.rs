@@ -85,8 +85,8 @@ impl Outcome {
     /// Returns a short text, such as `raft-safety: Durability after 0.9 s` or `nothing found`.
     pub fn phrase(&self) -> String {
         match (&self.symptom, self.time_s) {
-            (Some(symptom), Some(time)) => format!("{symptom} after {time:.1} s"),
-            (Some(symptom), None) => symptom.to_string(),
+            (Some(symptom), Some(time)) => format!("{} after {time:.1} s", symptom.phrase()),
+            (Some(symptom), None) => symptom.phrase(),
             (None, _) if self.exit == Exit::Valid => "nothing found".to_owned(),
             (None, _) => format!("exit code {}: {}", self.exit.code(), self.reason),
         }

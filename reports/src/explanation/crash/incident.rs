@@ -175,7 +175,16 @@ fn first(path: &Path, range: Range<u64>) -> Vec<String> {
 fn last(path: &Path, range: Range<u64>) -> Vec<String> {
     let end = range.end.min(path.metadata().map_or(0, |file| file.len()));
     let mut lines = lines(path, range.start.max(end.saturating_sub(BYTES))..end);
-    lines.split_off(lines.len().saturating_sub(LINES))
+    let mut first = lines.len().saturating_sub(LINES);
+    // An indented line continues an error, and says little without its head.
+    while first > 0 && lines[first].starts_with(char::is_whitespace) {
+        first -= 1;
+    }
+    let mut last = lines.split_off(first);
+    if last.len() > LINES {
+        last.drain(1..=last.len() - LINES);
+    }
+    last
 }
 
 /// Returns the lines at the beginning of a range that are not empty. A missing file has none.
@@ -186,5 +195,5 @@ fn lines(path: &Path, range: Range<u64>) -> Vec<String> {
         file.take(range.end.saturating_sub(range.start).min(BYTES)).read_to_end(&mut bytes)
     });
     let text = String::from_utf8_lossy(&bytes);
-    text.lines().map(str::trim).filter(|line| !line.is_empty()).map(|line| clip(line, LETTERS_MAX)).collect()
+    text.lines().map(str::trim_end).filter(|line| !line.is_empty()).map(|line| clip(line, LETTERS_MAX)).collect()
 }

@@ -24,6 +24,9 @@ pub struct Replays {
     pub text: String,
     /// Whether more time could tell more.
     pub is_cut_short: bool,
+    /// Whether the cause was proved for a violation among other operations.
+    #[serde(skip)]
+    pub is_of_other: bool,
 }
 
 impl NodeRecords<'_> {
@@ -42,8 +45,8 @@ impl NodeRecords<'_> {
             Conclusion::OutOfTime => "No replay has ended in time.".to_owned(),
             Conclusion::Suspect(suspect) if suspect.is_proved() => {
                 cause = self.changes(suspect);
-                cause_text =
-                    Some(self.name(suspect, &cause) + &other_violation(suspect, violation).unwrap_or_default());
+                let limit = other_violation(suspect, violation).or_else(|| self.other_losses(suspect, violation));
+                cause_text = Some(self.name(suspect, &cause) + &limit.unwrap_or_default());
                 self.proof(suspect)
             }
             Conclusion::Suspect(suspect) => format!(
@@ -58,7 +61,8 @@ impl NodeRecords<'_> {
         if is_cut_short {
             text += " The time ended; a greater --budget may tell more.";
         }
-        Replays { count: investigation.replays, cause, cause_text, text, is_cut_short }
+        let is_of_other = matches!(&investigation.conclusion, Conclusion::Suspect(it) if it.is_proved() && other_violation(it, violation).is_some());
+        Replays { is_of_other, count: investigation.replays, cause, cause_text, text, is_cut_short }
     }
 
     /// Returns the numbers of the operations that the replays have lost together.
@@ -109,6 +113,13 @@ impl NodeRecords<'_> {
             ),
             None => lost,
         }
+    }
+
+    /// A program reports only the first damage that it meets, and its words may be the same for each.
+    fn other_losses(&self, suspect: &Suspect, violation: &Violation) -> Option<String> {
+        let lost: usize = self.files.losses.iter().map(|loss| loss.changes.len()).sum();
+        let sentence = " That alone is enough for such a failure, but this run has lost more.";
+        (violation.witness == Witness::None && lost > suspect.changes.len()).then(|| sentence.to_owned())
     }
 
     /// Returns the sync that should have stored a write, if it has failed.

@@ -1,7 +1,13 @@
 //! Chooses the file operations and the acknowledgements that lead to an incident.
 
 use super::{Incident, NodeRecords, source::Caller};
-use crate::text::{clip, count, plural};
+use crate::{
+    explanation::{
+        PathStep,
+        story::{Fact, Who},
+    },
+    text::{clip, count, plural},
+};
 use serde::Serialize;
 use std::{collections::BTreeSet, io};
 use whitewater_explain::cause::Suspect;
@@ -18,6 +24,8 @@ const CENTRAL_MAX: usize = 3;
 /// The number of the last operations that are shown beside those, and without any.
 const LAST: usize = 3;
 const LAST_ALONE: usize = 8;
+/// The number of frames of a central step. The others have one.
+const FRAMES_MAX: usize = 5;
 const PROMISES_MAX: usize = 2;
 const LETTERS_MAX: usize = 120;
 
@@ -72,6 +80,19 @@ impl Mark {
 }
 
 impl Step {
+    /// Returns it as a step of a story.
+    pub(in crate::explanation) fn told(&self, node: &str) -> PathStep {
+        let text = self.text.clone();
+        let fact = match self.kind {
+            StepKind::Operation => Fact::FileCall { node: node.to_owned(), call: text, mark: self.mark },
+            StepKind::Gap => Fact::LeftOut { what: text },
+            StepKind::Acknowledgement => Fact::Acknowledged { text },
+            StepKind::Down => Fact::Down { who: Who::named(node) },
+        };
+        let own = self.frames.iter().filter(|frame| !frame.is_runtime && frame.is_named()).map(ToString::to_string);
+        PathStep { source: own.take(if self.is_central { FRAMES_MAX } else { 1 }).collect(), ..fact.at(self.time) }
+    }
+
     /// Returns whether it is a file operation that has succeeded.
     pub(super) fn is_done(&self) -> bool {
         self.operation.as_ref().is_some_and(|operation| operation.result == CallResult::Done)

@@ -2,14 +2,18 @@
 
 use super::{
     inquiry::Scene,
-    steps::{loss, unread},
+    steps::unread,
     subject::Subject,
     trail::{FileCopy, Removal, Trail},
 };
-use crate::text::{at, at_exactly, clip, listed, plural};
+use crate::{
+    explanation::story::Fact,
+    text::{at, at_exactly, clip, listed, plural},
+};
 use std::collections::{BTreeMap, BTreeSet};
+use whitewater_engine::nemesis::{FaultKind, Need};
 use whitewater_explain::timeline::{Party, excerpt};
-use whitewater_model::history::{Operation, Outcome};
+use whitewater_model::history::{Fault, Operation, Outcome};
 
 const LISTED_MAX: usize = 3;
 const PAIRS_MAX: usize = 20;
@@ -53,13 +57,14 @@ impl Facts<'_> {
         self.trail.sightings().filter(|seen| seen.party == party && seen.time >= since).map(|seen| seen.time).min()
     }
 
-    fn has_downtime(&self, since: u64) -> bool {
-        self.scene
-            .records
-            .lives
-            .iter()
-            .flat_map(|life| &life.down)
-            .any(|(time, _)| (since..=self.scene.until).contains(time))
+    /// Returns whether a disk has lost the write, or may have: it is missing after a fault that drops unsynced data.
+    fn do_syncs_matter(&self, since: u64) -> bool {
+        let drops_data = |fault: &Fault| {
+            !fault.nodes_down.is_empty()
+                && FaultKind::of(fault).is_some_and(|kind| matches!(kind.needs, Need::Disk | Need::ServedDisk))
+        };
+        self.trail.losses().any(|(.., removal)| removal.is_by_disk())
+            || self.scene.case.is_missing && self.scene.records.in_force((since, self.scene.until)).any(drops_data)
     }
 
     fn requests(&self) -> Vec<Party> {
@@ -72,19 +77,19 @@ impl Facts<'_> {
     }
 
     /// One request has become two records of a log. A log of pages has each value many times, so that counts only if each record
-    /// has had its own message, or if most of the followed writes are there once. Returns its time and sentences.
-    pub fn repeat(&self, all: &[Facts]) -> Option<(u64, String)> {
+    /// has had its own message, or if most of the followed writes are there once. Returns the times of its steps,
+    /// the last one first, and its sentences.
+    pub fn repeat(&self, all: &[Facts]) -> Option<(Vec<u64>, String)> {
         let [entry] = self.requests()[..] else { return None };
         self.subject.operation.filter(|_| self.is_clear() && !self.scene.case.is_missing)?;
         let mut last = BTreeMap::<_, &FileCopy>::new();
         let in_logs = self.trail.copies.iter().filter(|copy| copy.is_in_log);
         let pairs = in_logs.filter_map(|copy| Some([last.insert((copy.seen.party, &copy.path), copy)?, copy]));
-        let (time, text) =
-            pairs.take(PAIRS_MAX).find_map(|pair| Some((pair[1].seen.time, self.second_record(pair, all)?)))?;
-        Some((time, format!("A client sent `{}` once, to {}, but {text}", self.subject.title, self.name(entry))))
+        let (times, text) = pairs.take(PAIRS_MAX).find_map(|pair| self.second_record(pair, all))?;
+        Some((times, format!("A client sent `{}` once, to {}, but {text}", self.subject.title, self.name(entry))))
     }
 
-    fn second_record(&self, [first, second]: [&FileCopy; 2], all: &[Facts]) -> Option<String> {
+    fn second_record(&self, [first, second]: [&FileCopy; 2], all: &[Facts]) -> Option<(Vec<u64>, String)> {
         // A node rightly writes a record again that it has lost or cut off. A checkpoint replaces the whole log.
         let is_in_new_log = match first.end.as_ref().filter(|(end, _)| end.time <= second.seen.time) {
             None if first.file == second.file && first.range.start < second.range.start => false,
@@ -108,13 +113,15 @@ impl Facts<'_> {
             None if is_unusual && !is_in_new_log => "No message was seen to bring it there in between.".to_owned(),
             _ => return None,
         };
-        Some(format!(
+        let times = [Some(second.seen.time), between.map(|(_, sent)| sent.time), Some(first.seen.time)];
+        let text = format!(
             "{} appended it to {} at {} and again at {}. {origin}",
             self.name(node),
             second.path,
             at_exactly(first.seen.time),
             at_exactly(second.seen.time)
-        ))
+        );
+        Some((times.into_iter().flatten().collect(), text))
     }
 
     /// Says how far the write had come at each node when its client stopped waiting.
@@ -128,15 +135,14 @@ impl Facts<'_> {
             let unsynced =
                 BTreeSet::from_iter(copies.clone().map(|copy| &copy.path).filter(|path| !synced.contains(path)));
             let stage = match copies.clone().next() {
-                // Syncs matter only if a node goes down.
-                Some(_) if !self.has_downtime(operation.call_time) => Stage::Stored,
+                Some(_) if !self.do_syncs_matter(operation.call_time) => Stage::Stored,
                 Some(_) => Stage::Written { unsynced: files(unsynced), synced: files(synced) },
                 None if self.first_at(node, 0).is_some_and(|first| first <= time) => Stage::Received,
                 // A spare node may not have joined yet.
                 None if !self.scene.records.nodes.iter().any(|name| name == self.name(node)) => continue,
                 None => Stage::Unseen,
             };
-            groups.entry(stage).or_default().push(self.scene.label_at(node, time));
+            groups.entry(stage).or_default().push(self.scene.label_at(node, time).to_string());
         }
         let parts = Vec::from_iter(groups.iter().map(|(stage, nodes)| stage.describe(&listed(nodes)))).join("; ");
         let title = &self.subject.title;
@@ -172,12 +178,12 @@ impl Facts<'_> {
         let mut receivers = BTreeMap::<_, Vec<String>>::new();
         for node in self.nodes().filter(|node| self.first_at(*node, 0).is_none()) {
             if let Some(sent) = self.trail.sent.iter().find(|sent| self.scene.receiver(sent) == Some(node)) {
-                let alike = (self.name(sent.seen.party), unread(self.scene, sent));
+                let alike = (self.name(sent.seen.party), unread(self.scene, sent).to_string());
                 receivers.entry(alike).or_default().push(self.name(node).to_owned());
             }
         }
         let sentences =
-            receivers.iter().map(|((sender, fate), nodes)| format!("{sender} sent it to {}, {fate}.", listed(nodes)));
+            receivers.iter().map(|((sender, fate), nodes)| format!("{sender} sent it to {}{fate}.", listed(nodes)));
         sentences.take(LISTED_MAX).collect()
     }
 
@@ -189,7 +195,11 @@ impl Facts<'_> {
         let mut told = BTreeSet::new();
         losses.retain(|(_, seen, removal)| (removal.is_by_disk() || !has_copy(seen.party)) && told.insert(seen.party));
         let sentences = losses.into_iter().rev().map(|(copy, seen, removal)| {
-            format!("At {}, {}.", at(seen.time), loss(self.name(seen.party), &copy.path, removal))
+            format!(
+                "At {}, {}.",
+                at(seen.time),
+                Fact::Removed { node: self.name(seen.party).to_owned(), path: copy.path.clone(), removal }
+            )
         });
         sentences.take(LISTED_MAX).collect()
     }
@@ -252,7 +262,7 @@ impl Facts<'_> {
                 notes.push(format!("The bytes of `{bytes}` were seen nowhere."))
             }
             Some(_) if self.subject.is_marked => {
-                notes.push(format!("In the replay, this value was sent as `{bytes}`."))
+                notes.push(format!("To follow this value, the replay sent it as `{bytes}`."))
             }
             Some(_) => notes.push(format!("This value begins with `{bytes}`.")),
             None => {}

@@ -1,20 +1,19 @@
 //! Decides what a replay has to record for an explanation, and takes the answers from its timeline in one pass.
 
 use super::{
-    Path, Paths,
-    exchange::Exchanges,
+    Clue, FaultMessages, Path, Paths, Thread, exchange,
     facts::Facts,
     nearby::Nearby,
     steps::Steps,
     subject::{Case, Subject},
+    traffic::{Call, MESSAGES_MAX, Traffic},
     trail::{Sighting, Tracker, Trail, Transfer},
     waits::{Stuck, Waits},
 };
 use crate::{
-    explanation::{Question, Records, chosen, crash::Caller, decisive_outage, with_records},
-    lane::State,
+    explanation::{Question, Records, chosen, crash::Caller, decisive_outage, story::Who, with_records},
     run::Run,
-    text::{at, plural},
+    text::{at, count, plural},
 };
 use std::{collections::BTreeMap, io};
 use whitewater_engine::nemesis::sent_at;
@@ -25,15 +24,16 @@ use whitewater_explain::{
 use whitewater_model::{
     checker::Violation,
     exit::Exit,
-    history::Fault,
+    history::{Effect, Fault},
     store::{RunDir, read_json, replace_json},
-    test::Commands,
-    verdict::{Evidence, Manner},
+    test::{CommandKind, Commands},
+    verdict::{Accusation, Evidence, Identity, Manner, Origin, PROCESSES},
 };
 
 const STRINGS_MAX: usize = 8;
 const STRING_BYTES_MAX: usize = 1024;
 const WRITES_SHOWN: usize = 2;
+const FAULTS_MAX: usize = 64;
 const STEPS_MAX: usize = 120;
 const FRAMES_MAX: usize = 3;
 /// The harness notes a hang within this time before or after it kills the process, in ns.
@@ -64,8 +64,8 @@ pub(super) struct Scene<'a> {
 }
 
 /// The results of the pass over a timeline.
-struct Reading<'a> {
-    exchanges: Exchanges<'a>,
+struct Reading {
+    traffic: Traffic,
     parties: Parties,
     tracker: Tracker,
     nearby: Nearby,
@@ -98,7 +98,7 @@ impl Inquiry {
 
     pub fn request(&self) -> Request {
         let marks = self.with_case(|_, case| self.subjects(case).1);
-        Request { marks, waits_at: self.stuck.map(|(_, time)| self.epoch() + time) }
+        Request { marks, waits_at: self.stuck.map(|(_, time)| self.epoch() + time), has_packets: false }
     }
 
     /// Goes on with one mark, and then with none. Returns false if there was none.
@@ -130,11 +130,10 @@ impl Inquiry {
         Ok(paths)
     }
 
-    /// Returns the words with which a program has reported the violation.
-    fn said(&self) -> Option<String> {
+    fn accusation(&self) -> Option<Accusation> {
         let violation = self.violation.as_ref()?;
         let all = Evidence::read(&self.run.dir, self.run.results.as_ref()?).accusations;
-        Some(all.into_iter().find(|it| it.summary == violation.summary && it.time == violation.time)?.origin.said)
+        all.into_iter().find(|it| it.summary == violation.summary && it.time == violation.time)
     }
 
     fn epoch(&self) -> u64 {
@@ -155,11 +154,9 @@ impl Inquiry {
         (subjects, marks)
     }
 
-    fn read(&self, replay: &RunDir, subjects: &[Subject], until: u64) -> io::Result<Reading<'_>> {
-        let is_shown = |fault: &&Fault| self.violation.is_some() && (subjects.is_empty() || sent_at(fault).is_some());
-        let faults = self.run.faults.iter().filter(|fault| is_shown(fault) && fault.started <= Some(until));
+    fn read(&self, replay: &RunDir, subjects: &[Subject], until: u64) -> io::Result<Reading> {
         let mut reading = Reading {
-            exchanges: Exchanges::new(faults, &self.said().unwrap_or_default()),
+            traffic: Traffic::default(),
             parties: Parties::new(self.run.lives.iter().map(|life| life.node.clone()).collect()),
             tracker: Tracker::new(subjects),
             nearby: Nearby::default(),
@@ -179,7 +176,9 @@ impl Inquiry {
                 reading.has_tls |= matches!(&event.action, Action::Send(_, bytes) if is_start_of_tls(bytes));
                 reading.full_at = (event.action == Action::Full).then_some(event.time);
                 reading.tracker.observe(&event, &reading.parties, self.epoch());
-                reading.exchanges.observe(&event, &reading.parties);
+                if self.violation.is_some() {
+                    reading.traffic.observe(&event, &reading.parties);
+                }
                 reading.nearby.observe(event, &reading.parties);
             }
         }
@@ -189,7 +188,7 @@ impl Inquiry {
     fn paths(&self, records: &Records, case: &Case, replay: &RunDir) -> io::Result<Paths> {
         let (subjects, _) = self.subjects(case);
         let until = self.until();
-        let Reading { exchanges, mut parties, tracker, nearby, waits, has_tls, full_at } =
+        let Reading { traffic, mut parties, tracker, nearby, waits, has_tls, full_at } =
             self.read(replay, &subjects, until)?;
         let until = full_at.unwrap_or(until);
         let mut trails = tracker.finish(&mut parties);
@@ -226,15 +225,73 @@ impl Inquiry {
                 );
             }
         }
-        Ok(Paths {
+        let mut answer = Paths {
             violation: self.violation.as_ref().map(|violation| violation.summary.clone()),
             paths,
-            exchanges: exchanges.finish(&scene),
             waits: waits.map(|waits| waits.sentences(&scene, replay)).unwrap_or_default(),
             notes,
             nearby: if self.strings.is_empty() { nearby.finish(&parties) } else { Vec::new() },
-        })
+            ..Paths::default()
+        };
+        self.add_calls(&traffic, &scene, &mut answer);
+        Ok(answer)
     }
+
+    fn add_calls(&self, traffic: &Traffic, scene: &Scene, answer: &mut Paths) {
+        let calls = traffic.calls();
+        let has_path = answer.paths.first().is_some_and(|path| !path.steps.is_empty());
+        if let Some(accusation) = self.accusation().filter(|_| !has_path) {
+            let is_node = accusation.checker == PROCESSES;
+            answer.last_messages = exchange::last_of(&accusation.origin, is_node, &calls, scene);
+            let mut clues = Clue::of_failure(&accusation);
+            clues.extend(scene.case.writes.first().and_then(|(_, value)| *value).map(Clue::of_value));
+            // A value that no client has written, such as a generated ID.
+            let last = scene.case.witness.last().and_then(|it| scene.records.operation(it));
+            clues.extend(last.and_then(|it| it.output.as_u64().or(it.output[1].as_u64())).map(Clue::of_value));
+            let calls = without_check(&accusation, traffic.calls(), scene);
+            answer.thread = clues.iter().find_map(|clue| Thread::follow(clue, &calls, scene));
+            if let Some(thread) = answer.thread.as_mut().filter(|_| !is_node && scene.case.witness.is_empty()) {
+                let output = self.violation.iter().flat_map(|it| it.explanation.iter().rev());
+                let other = output.flat_map(|line| Clue::all_in(line)).find(|other| other.is_sibling_of(&thread.clue));
+                thread.notes.extend(
+                    other.map(|it| format!("The output also names `{it}`; `explain --follow` shows any other ID.")),
+                );
+            }
+            if answer.thread.is_none() && scene.case.witness.is_empty() && !is_node && !accusation.is_limit() {
+                answer.notes.push(match clues.iter().find(|clue| !clue.is_ambiguous()) {
+                    Some(clue) => format!(
+                        "No message between hosts shows `{clue}` as text; `explain --follow` also looks in files."
+                    ),
+                    None => {
+                        "The failure names no ID that a message has. If it prints one, such as `job-17`, `explain` follows it.".to_owned()
+                    }
+                });
+            }
+        }
+        if traffic.dropped > 0 && !has_path {
+            let notes = answer.thread.as_mut().map_or(&mut answer.notes, |thread| &mut thread.notes);
+            notes.push(format!("Only the last {} messages were examined.", count(MESSAGES_MAX as u64)));
+        }
+        let is_shown = |fault: &&Fault| {
+            fault.evidence.effect == Effect::Installed
+                && fault.started <= Some(scene.until)
+                && (!has_path || sent_at(fault).is_some())
+        };
+        for fault in self.run.faults.iter().rev().filter(is_shown).take(FAULTS_MAX) {
+            let has_clue = answer.thread.as_ref().is_some_and(|thread| thread.faults.contains(&fault.id));
+            answer.exchanges.extend(exchange::around(fault, &calls, scene).map(|it| FaultMessages { has_clue, ..it }));
+        }
+    }
+}
+
+/// A check only looks at the damage, so its own calls would hide how that came about.
+fn without_check<'a>(accusation: &Accusation, mut calls: Vec<Call<'a>>, scene: &Scene) -> Vec<Call<'a>> {
+    if let Origin { identity: Identity::Command { command, .. }, process: Some(check), .. } = &accusation.origin
+        && CommandKind::is(command, CommandKind::CHECKS)
+    {
+        calls.retain(|call| !scene.parties.descends_from(call.process(), *check));
+    }
+    calls
 }
 
 /// A single node gets messages if the commands run beside it.
@@ -284,8 +341,8 @@ impl Scene<'_> {
         let mut chosen =
             Vec::from_iter(subjects.iter().zip(trails).map(|(subject, trail)| Facts { scene: self, subject, trail }));
         let repeats = chosen.iter().enumerate().filter_map(|(position, it)| Some((it.repeat(&chosen)?, position)));
-        let repeat = repeats.min().map(|((_, text), position)| (position, text));
-        if let Some((position, _)) = repeat {
+        let repeat = repeats.min();
+        if let Some((_, position)) = repeat {
             chosen = vec![chosen.swap_remove(position)];
         } else if let Some(first) = subjects.first().and_then(|subject| subject.operation) {
             if Marks::is_addition(first) && !self.case.is_missing {
@@ -306,10 +363,11 @@ impl Scene<'_> {
                 |(step, stack)| super::PathStep { source: sources.get(&stack).cloned().unwrap_or_default(), ..step };
             Path {
                 title: facts.subject.title.clone(),
-                facts: repeat.as_ref().map_or_else(|| facts.sentences(), |(_, text)| vec![text.clone()]),
+                facts: repeat.as_ref().map_or_else(|| facts.sentences(), |((_, text), _)| vec![text.clone()]),
                 steps: steps.into_iter().map(with_source).collect(),
                 notes,
                 is_repeated: repeat.is_some(),
+                repeated_at: repeat.as_ref().map(|((times, _), _)| times.clone()).unwrap_or_default(),
             }
         };
         chosen.iter().zip(steps).map(path).collect()
@@ -321,21 +379,11 @@ impl Scene<'_> {
         (party != Party::Clients || sent.seen.party == party || !sent.flow.id.is_from_opener()).then_some(party)
     }
 
-    pub fn label(&self, seen: &Sighting) -> String {
+    pub fn label(&self, seen: &Sighting) -> Who {
         self.label_at(seen.party, seen.time)
     }
 
-    /// Returns a name such as `n1 (leader)`.
-    pub fn label_at(&self, party: Party, time: u64) -> String {
-        if party == Party::Clients {
-            return "a client".to_owned();
-        }
-        let node = self.parties.name(party);
-        let state = self.records.state(node, time).map(|state| state.role);
-        let state = state.filter(|state| ![State::Running, State::Down].contains(state)).map(State::name);
-        match Vec::from_iter(self.run.role_of(node).into_iter().chain(state)).join(", ") {
-            roles if roles.is_empty() => node.to_owned(),
-            roles => format!("{node} ({roles})"),
-        }
+    pub fn label_at(&self, party: Party, time: u64) -> Who {
+        Who::at(self.run, self.records, self.parties.name(party), time)
     }
 }

@@ -5,26 +5,33 @@
 //! - `subject`: the writes that bear on a violation, and the bytes by which they are known.
 //! - `trail`: each place at which these bytes were seen.
 //! - `steps`, `facts`: a trail as a list of steps, and in a few sentences.
+//! - `traffic`: the readable messages between hosts, as requests with their replies.
+//! - `clue`, `thread`: the ID that a failure names, its messages, and the faults that hit them.
 //! - `exchange`: the messages around a fault.
 //! - `waits`: what a process that hangs waits for.
 //! - `nearby`: all events just before the failure.
-//! - `text`: all this for the terminal.
 
+mod clue;
 mod exchange;
 mod facts;
 mod inquiry;
 mod nearby;
 mod steps;
 mod subject;
-mod text;
+mod thread;
+mod traffic;
 mod trail;
 mod waits;
 
+pub use clue::Clue;
 pub use inquiry::Inquiry;
 pub use nearby::{Category, Happening};
+pub(super) use thread::Thread;
+pub(super) use trail::Removal;
 
 use crate::run::Run;
 use serde::{Deserialize, Serialize};
+use whitewater_explain::timeline::Party;
 use whitewater_model::{checker::Violation, store::read_json};
 
 /// The number of faults whose messages are shown.
@@ -38,6 +45,11 @@ pub struct Paths {
     pub paths: Vec<Path>,
     #[serde(default)]
     pub(crate) exchanges: Vec<FaultMessages>,
+    #[serde(default)]
+    pub(crate) thread: Option<Thread>,
+    /// Those of the program that has failed.
+    #[serde(default)]
+    pub(crate) last_messages: Vec<PathStep>,
     /// Sentences about processes that hang.
     pub waits: Vec<String>,
     /// Sentences about what the timeline cannot show.
@@ -49,7 +61,7 @@ pub struct Paths {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct FaultMessages {
     pub fault: u64,
-    /// Whether one of them has the number or the ID that the failure names.
+    /// Whether the fault has hit a request with the number or the ID that the failure names.
     pub has_clue: bool,
     /// The process whose connection had the message for which the fault has waited.
     #[serde(default)]
@@ -57,7 +69,7 @@ pub(crate) struct FaultMessages {
     pub path: Path,
 }
 
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Path {
     /// Such as `write k1 7`.
     pub title: String,
@@ -68,6 +80,9 @@ pub struct Path {
     pub notes: Vec<String>,
     /// Whether a node has appended one request to a file twice.
     pub is_repeated: bool,
+    /// The times of these appends, and of the message between them.
+    #[serde(default)]
+    pub repeated_at: Vec<u64>,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -80,6 +95,9 @@ pub struct PathStep {
     pub text: String,
     /// The bytes around the followed ones.
     pub excerpt: Option<String>,
+    /// The readable beginning of its message.
+    #[serde(default)]
+    pub payload: Option<String>,
     /// The first frames of the program's own code.
     pub source: Vec<String>,
     pub fault: Option<u64>,
@@ -138,8 +156,18 @@ impl Paths {
 }
 
 impl PathStep {
-    fn new(time: u64, kind: PathStepKind, from: Option<&str>, text: String) -> PathStep {
-        let from = from.map(str::to_owned);
-        PathStep { time, kind, from, to: None, text, excerpt: None, source: Vec::new(), fault: None, times: 1 }
+    /// Returns the payload that shows in which kind of message a value was, or else its source line.
+    pub(crate) fn detail(&self) -> Option<&String> {
+        let is_message =
+            matches!(self.kind, PathStepKind::Message | PathStepKind::UnreadMessage) && !self.is_to_client();
+        self.payload.as_ref().filter(|_| is_message).or(self.source.first())
+    }
+
+    pub(super) fn ends_operation(&self) -> bool {
+        matches!(self.kind, PathStepKind::Outcome | PathStepKind::Answer)
+    }
+
+    pub(super) fn is_to_client(&self) -> bool {
+        self.to.as_deref() == Some(Party::CLIENTS)
     }
 }

@@ -10,6 +10,7 @@ use crate::{
     operation::Sentence,
     text::clip,
 };
+use serde_json::Value;
 use std::cmp::Reverse;
 use whitewater_engine::runner::start_of_long_value;
 use whitewater_explain::timeline::Marks;
@@ -22,6 +23,8 @@ use whitewater_model::{
 const VALUES_MAX: usize = 2;
 /// A wrong sum does not tell which addition is to blame, so the last ones before it are all followed.
 const ADDITIONS_MAX: usize = 12;
+/// Each value that might be followed takes a pass over the history.
+const CANDIDATES_MAX: usize = 256;
 const TITLE_LETTERS: usize = 60;
 
 /// A write, or a string of the user.
@@ -58,15 +61,26 @@ impl<'a> Case<'a> {
         let missing = missing::find(records, violation, witness, last);
         let known = missing.as_ref().map(|missing| missing.known.start);
         let mut operations = Vec::from_iter(witness.iter().filter_map(|it| records.operation(it)));
+        // If a proof begins with an update, its operations on other keys only show that the system has gone on.
+        let first = operations.iter().min_by_key(|it| it.last_time()).filter(|it| !it.only_reads());
+        let keys = first.map(|it| Sentence::new(it).keys).unwrap_or_default();
+        if !keys.is_empty() && !witness.iter().any(WitnessOperation::is_transaction) {
+            operations.retain(|it| Sentence::new(it).keys.iter().any(|key| keys.contains(key)));
+        }
         operations.sort_by_key(|it| (Some(it.call_time) != known, !is_write(it), Reverse(it.last_time())));
 
         let mut writes = additions(records, &operations);
         if writes.is_empty() {
             let lacking = missing.as_ref().and_then(|missing| Some((*operations.first()?, missing.value?.as_u64()?)));
             let carried = operations.iter().flat_map(|it| values(it).into_iter().map(move |value| (*it, value)));
-            for (operation, value) in lacking.into_iter().chain(carried) {
+            for (operation, value) in lacking.into_iter().chain(carried).take(CANDIDATES_MAX) {
                 if writes.len() < VALUES_MAX && writes.iter().all(|(_, known)| *known != Some(value)) {
-                    writes.extend(writer(records, operation, value).map(|writer| (writer, Some(value))));
+                    // An answer with many items, such as that of a watch, has mostly right ones.
+                    let is_meant = |writer: &&Operation| {
+                        !is_batch(operation) || violation.summary.contains(&format!("`{}`", request(writer)))
+                    };
+                    writes
+                        .extend(writer(records, operation, value).filter(is_meant).map(|writer| (writer, Some(value))));
                 }
             }
         }
@@ -97,6 +111,12 @@ fn request(operation: &Operation) -> String {
     Sentence::new(&Operation { outcome: Outcome::Info, found: None, ..operation.clone() }).to_string()
 }
 
+fn is_batch(operation: &Operation) -> bool {
+    !is_write(operation)
+        && seen(operation).is_empty()
+        && operation.output.as_array().is_some_and(|parts| parts.iter().any(Value::is_array))
+}
+
 fn is_write(operation: &Operation) -> bool {
     operation.outcome != Outcome::Fail && !sent(operation).is_empty()
 }
@@ -119,7 +139,7 @@ fn values(operation: &Operation) -> Vec<u64> {
         values.extend(elements.windows(2).filter(|pair| pair[0] == pair[1]).map(|pair| pair[0]).chain(value.as_u64()));
     }
     if seen.is_empty() && operation.outcome == Outcome::Ok {
-        values.extend(Marks::values_in(&operation.f, &operation.output).first());
+        values.extend(Marks::values_in(&operation.f, &operation.output));
     }
     values
 }

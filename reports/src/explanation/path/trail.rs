@@ -3,7 +3,7 @@
 use super::subject::Subject;
 use std::{collections::BTreeMap, ops::Range};
 use whitewater_explain::timeline::{
-    Action, Event, FileCall, FileNumber, Flow, Found, Parties, Party, Scanner, in_data, is_for_whitewater,
+    Action, Event, FileCall, FileNumber, Flow, Found, Parties, Party, Scanner, in_data, is_for_whitewater, readable,
 };
 use whitewater_model::disk::{Extent, FileOperation, FileRecord, RecordedCall};
 
@@ -26,6 +26,8 @@ pub(super) struct Transfer {
     pub seen: Sighting,
     pub flow: Flow,
     offset: u64,
+    /// For sent bytes: the readable text of the call.
+    pub text: String,
     /// For sent bytes: when a program has read them, and whose it is.
     pub read: Option<(u64, Party)>,
 }
@@ -43,7 +45,7 @@ pub(super) struct FileCopy {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Removal {
+pub enum Removal {
     Deleted,
     Truncated,
     Overwritten,
@@ -188,9 +190,11 @@ impl Trail {
         let Found { subject, range, excerpt } = found;
         let seen = Sighting { excerpt, ..seen.clone() };
         match action {
-            Action::Send(flow, _) => self.sent.push(Transfer { seen, flow: *flow, offset: range.start, read: None }),
+            Action::Send(flow, bytes) => {
+                self.sent.push(Transfer { text: readable(bytes), seen, flow: *flow, offset: range.start, read: None })
+            }
             Action::Receive(flow, _) => {
-                self.received.push(Transfer { seen, flow: *flow, offset: range.start, read: None })
+                self.received.push(Transfer { text: String::new(), seen, flow: *flow, offset: range.start, read: None })
             }
             Action::File { path, call: FileCall::Read { .. }, .. } => self.reads.push((seen, short(path))),
             Action::File { file, path, .. } => {

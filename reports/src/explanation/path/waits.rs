@@ -126,8 +126,10 @@ fn blocked<'a>(threads: impl Iterator<Item = &'a WaitingThread> + Clone) -> Vec<
 impl State {
     /// Returns the end of a sentence about a connection.
     fn describe(&self, flow: Flow, scene: &Scene) -> String {
-        let peer =
-            scene.parties.receiver(flow).map_or_else(|| flow.to.ip().to_string(), |it| scene.label_at(it, scene.until));
+        let peer = scene
+            .parties
+            .receiver(flow)
+            .map_or_else(|| flow.to.ip().to_string(), |it| scene.label_at(it, scene.until).to_string());
         let mut text = format!("a connection to port {} of {peer}", flow.to.port());
         text += if self.forgotten.contains(&flow) { ", which that side no longer had." } else { "." };
         text.extend(

@@ -129,10 +129,10 @@ const charts = {
     },
   },
   latency: {
-    height: 360,
+    height: 190,
     legend: [
       ...data.functions.map((f, i) => ({ id: 'f' + i, name: f.name, color: () => opColor(i << 2) })),
-      { id: 'o1', name: 'fail', color: () => theme.fail }, { id: 'o2', name: 'info (unknown)', color: () => theme.info },
+      { id: 'o1', name: 'failed', color: () => theme.fail }, { id: 'o2', name: 'unknown', color: () => theme.info },
     ],
     y(micros) { return this.bottom - (Math.log10(Math.max(micros, 1)) - lowest) / (highest - lowest) * (this.bottom - this.top - 8); },
     shows(i) { return (!matching || matching[i]) && !hidden.has('f' + (ops.kind[i] >> 2)) && !hidden.has('o' + (ops.kind[i] & 3)); },
@@ -185,15 +185,15 @@ const charts = {
     },
   },
   throughput: {
-    height: 220,
-    legend: ['ok', 'fail', 'info'].map((name, i) => ({ id: 't' + i, name: name === 'info' ? 'info (unknown)' : name, color: () => theme[name] })),
+    height: 140,
+    legend: ['ok', 'fail', 'info'].map((name, i) => ({ id: 't' + i, name: ['ok', 'failed', 'unknown'][i], color: () => theme[name] })),
     draw() {
       const { ctx } = this, { buckets } = data, strip = 16, base = this.bottom - strip - 10;
       let peak = 1;
       for (const name of ['ok', 'fail', 'info']) for (const number of buckets[name]) peak = Math.max(peak, number / buckets.seconds);
       let step = 1;
       for (let power = 1, found = false; !found; power *= 10) {
-        for (const digit of [1, 2, 5]) if (!found && peak / (digit * power) <= 5) { step = digit * power; found = true; }
+        for (const digit of [1, 2, 5]) if (!found && peak / (digit * power) <= 3) { step = digit * power; found = true; }
       }
       const y = rate => base - rate / (Math.ceil(peak / step) * step) * (base - this.top - 8);
       for (let rate = 0; rate <= Math.ceil(peak / step) * step; rate += step) level(this, y(rate), grouped(rate) + '/s');
@@ -252,11 +252,11 @@ const charts = {
       }
       const { buckets } = data, i = Math.floor(time / buckets.width);
       if (!(i in buckets.ok)) return;
-      return `${seconds(i * buckets.width)}, over ${length(buckets.width)}\n${grouped(buckets.ok[i])} ok, ${grouped(buckets.fail[i])} fail, ${grouped(buckets.info[i])} info`;
+      return `${seconds(i * buckets.width)}, over ${length(buckets.width)}\n${grouped(buckets.ok[i])} ok, ${grouped(buckets.fail[i])} failed, ${grouped(buckets.info[i])} unknown`;
     },
   },
   roles: {
-    height: 16 + AXIS + data.lanes.length * 30,
+    height: 8 + AXIS + data.lanes.length * ROW,
     legend: [
       ...data.states.map((state, i) => ({ name: state.name, color: () => stateColor(i) })),
       ...(data.lanes.some(lane => lane.paused.length) ? [{ name: 'paused', color: () => data.paused }] : []),
@@ -264,7 +264,7 @@ const charts = {
     draw() {
       const { ctx } = this;
       data.lanes.forEach((lane, position) => {
-        const y = this.top + 6 + position * 30, height = 22;
+        const y = this.top + 3 + position * ROW, height = ROW - 3;
         ctx.textAlign = 'right';
         ctx.fillStyle = theme.ink;
         ctx.fillText(lane.node, LEFT - 8, y + height / 2);
@@ -316,7 +316,7 @@ const charts = {
       }
     },
     tip(px, py) {
-      const lane = data.lanes[Math.floor((py - this.top - 3) / 30)];
+      const lane = data.lanes[Math.floor((py - this.top - 2) / ROW)];
       const time = view.start + (px - LEFT) / (this.width - LEFT - RIGHT) * (view.end - view.start);
       if (!lane) return;
       const [start, end, state, term] = lane.spans.find(span => time >= span[0] && time < span[1]) || [];

@@ -6,7 +6,7 @@ mod waits;
 use super::{Kernel, real_status};
 use crate::{
     linux::Tid,
-    net::SocketId,
+    net::{Network, SocketId},
     timeline::{Action, BYTES_MAX, Event, Recording},
 };
 use bytes::Bytes;
@@ -37,8 +37,21 @@ impl Timeline {
         })
     }
 
-    pub(super) fn finish(mut self) -> io::Result<()> {
+    pub(super) fn finish(mut self, network: &mut Network) -> io::Result<()> {
+        self.add_packets(network)?;
         self.file.flush()
+    }
+
+    fn add_packets(&mut self, network: &mut Network) -> io::Result<()> {
+        for (time, packet) in network.captured.iter_mut().flat_map(std::mem::take) {
+            self.add(Event {
+                time: time.cast_unsigned(),
+                process: 0,
+                stack: 0,
+                action: Action::Packet(packet.into()),
+            })?;
+        }
+        Ok(())
     }
 
     fn add(&mut self, event: Event) -> io::Result<()> {
@@ -56,7 +69,7 @@ impl Kernel {
     pub(super) fn trace(&mut self, process: Tid, stack: u64, action: Action) {
         let Some(timeline) = &mut self.timeline else { return };
         let event = Event { time: self.now.cast_unsigned(), process: process.cast_unsigned(), stack, action };
-        if let Err(error) = timeline.add(event) {
+        if let Err(error) = timeline.add_packets(&mut self.network).and_then(|()| timeline.add(event)) {
             self.fail(format!("the timeline cannot be written: {error}"));
         }
     }

@@ -79,7 +79,8 @@ pub(crate) fn judge(all: &Assertions, record: &Record) -> Option<Judged> {
     let result = all.judge(&record.faults, record.epoch)?;
     let origin = |violation: &Violation| Origin {
         node: all.node_of(violation).map(str::to_owned),
-        said: violation.explanation.join("\n"),
+        // The last sentence is Whitewater's own, about the faults.
+        said: violation.explanation.split_last().map(|(_, facts)| facts.join("\n")).unwrap_or_default(),
         ..Origin::of_witness(assertions::NAME, violation)
     };
     Some(Judged { origins: result.violations.iter().map(origin).collect(), result })

@@ -48,7 +48,8 @@ impl Tally {
     /// After so many tries without a success, more are unlikely to help.
     pub(in crate::search) const TRIES: u64 = 3;
 
-    pub(in crate::search) fn is_hopeless(self) -> bool {
+    #[doc(hidden)]
+    pub fn is_hopeless(self) -> bool {
         self.worked == 0 && self.tried >= Tally::TRIES
     }
 

@@ -1,7 +1,13 @@
 //! A finding, and its symptoms. Each symptom has a run and a test of its own.
 
-use crate::search::{Identity, Observed, Signature};
-use crate::{exit::Exit, shrink::Symptom, statistics::Rate};
+use crate::{
+    exit::Exit,
+    search::{Identity, Observed, Signature},
+    shrink::Symptom,
+    statistics::Rate,
+    store::{RunDir, read_json},
+    verdict::{Accusation, Evidence},
+};
 use serde::{Deserialize, Serialize};
 use std::{
     collections::BTreeSet,
@@ -135,6 +141,22 @@ impl Finding {
             [] => self.first().signature.to_string(),
             [one] => format!("{}, in the variant {one}", self.first().signature),
             all => format!("{}, in the variants {}", self.first().signature, all.join(", ")),
+        }
+    }
+
+    /// Returns what broke in the case at this position, with the message that its saved run has.
+    #[doc(hidden)]
+    pub fn headline(&self, search: &Path, position: usize) -> String {
+        let observed = &self.cases[position].observed;
+        let run = RunDir::new(self.folder(search, position).join("run"));
+        let evidence = read_json(&run.results()).map(|results| Evidence::read(&run, &results)).unwrap_or_default();
+        let headline = evidence.subject(&run).map_or_else(|| observed.summary.clone(), Accusation::headline);
+        let variant = observed.variant.as_ref().map(|name| format!(", in the variant {name}")).unwrap_or_default();
+        match observed.identity {
+            Identity::WrongAnswer { .. } | Identity::BrokenRaft | Identity::Outage => {
+                format!("{}{variant}: {headline}", observed.identity)
+            }
+            _ => headline + &variant,
         }
     }
 

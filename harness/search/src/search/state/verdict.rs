@@ -17,7 +17,7 @@ const ONLY_REAL: &str = "all trials were real, so none tried a crash point, a sc
 impl State {
     /// Returns remarks on what the search has not tested.
     fn untested(&self) -> Vec<String> {
-        let [kinds, workloads, _] = self.coverage.unreached();
+        let [_, workloads, _] = self.coverage.unreached();
         let untested = [
             ("variant", "variants", self.untested_variants()),
             ("nemesis", "nemeses", self.coverage.untested_nemeses()),
@@ -29,6 +29,16 @@ impl State {
             [name] => Some(format!("the {one} {name} was not tested")),
             _ => Some(format!("the {many} {} were not tested", names.join(", "))),
         }));
+        remarks.extend(self.untried());
+        remarks.extend((self.deterministic_trials == 0 && self.trials > 0).then(|| ONLY_REAL.to_owned()));
+        remarks
+    }
+
+    /// Returns the remarks that only count faults and places without a try. Reports show these numbers as shares.
+    #[doc(hidden)]
+    pub fn untried(&self) -> Vec<String> {
+        let mut remarks = Vec::new();
+        let [kinds, ..] = self.coverage.unreached();
         let untested_nemeses = self.coverage.untested_nemeses();
         if kinds.iter().any(|kind| !untested_nemeses.contains(&nemesis_of(kind))) {
             remarks.push(format!(
@@ -54,7 +64,6 @@ impl State {
         let scenarios = &self.coverage.scenarios;
         let untried = Some(scenarios.values().filter(|trials| **trials == 0).count()).filter(|untried| *untried > 0);
         remarks.extend(untried.map(|untried| format!("scenarios without a try: {untried} of {}", scenarios.len())));
-        remarks.extend((self.deterministic_trials == 0 && self.trials > 0).then(|| ONLY_REAL.to_owned()));
         remarks
     }
 

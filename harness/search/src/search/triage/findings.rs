@@ -15,6 +15,7 @@ use crate::{
     store::{RunDir, Subject, read_json},
     test::{RunSpec, Test},
     verdict::save_subject,
+    words::plural,
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -73,20 +74,14 @@ impl Search<'_> {
     pub(in crate::search) fn note(&mut self, violations: Vec<Observed>, run: SourcedRun<'_>) -> Result<(), Failure> {
         let (mut counted, now_s) = (BTreeSet::new(), self.budget.now_s());
         for observed in violations {
-            let summary = observed.summary.clone();
             let (number, position) = self.state.note(observed, run.source, now_s);
             let finding = self.state.finding(number);
             finding.trials += u64::from(counted.insert(number));
             let Some(position) = position else { continue };
-            let line = match position {
-                0 => format!("finding {number}: {}: {summary}", finding.title()),
-                _ => format!(
-                    "finding {number} has a new symptom, {}: {summary}",
-                    finding.name_of(&finding.cases[position])
-                ),
-            };
-            self.say(&line);
             self.keep_run(run.folder, number, position)?;
+            let headline = self.state.finding(number).headline(&self.folder, position);
+            let news = if position == 0 { "" } else { " has a new symptom" };
+            self.say(&format!("finding {number}{news}: {headline}"));
             self.save_first_test(number, position)?;
             self.join(number)?;
         }
@@ -207,7 +202,10 @@ impl Search<'_> {
         // A candidate can also show that other nemeses are a cause of their own.
         violations.retain(|it| finding.position(it).is_none() || !is_replay && !finding.first().explains(it));
         if is_news {
-            let line = format!("finding {number} is shrunk: {}", finding.title());
+            let line = format!(
+                "finding {number} is shrunk to {}",
+                plural(reduction.best.round.faults.len() as u64, "fault", "faults")
+            );
             self.say(&line);
         }
         self.save_test((number, 0), &shrinking.test, (&reduction.best.round, reduction.rounds_to_save()))?;

@@ -101,7 +101,7 @@ fn accuse(operation: &Operation, faults: &[Fault], ended: Option<&End>) -> (Viol
     let first = format!("{} {}{printed}", Fault::around(faults, end..=end), objection.unwrap_or_default());
     let violation = Violation {
         property: format!("{}{name}", Commands::PROPERTY),
-        summary: format!("{place}{name} failed by itself: {error}"),
+        summary: format!("{place}{name} failed: {error}"),
         explanation: [first].into_iter().chain(output).collect(),
         time: Some(end),
         witness: Witness::None,

@@ -1,0 +1,277 @@
+//! Keeps the messages between hosts as readable text, and pairs requests with their replies.
+
+use super::{Clue, PathStep, inquiry::Scene, steps::PROMPT};
+use crate::{
+    explanation::story::{Delivery, Fact, Obstacle, Payload},
+    text::clip,
+};
+use std::{
+    collections::{BTreeMap, BTreeSet, VecDeque},
+    hash::{BuildHasher, BuildHasherDefault, DefaultHasher},
+};
+use whitewater_engine::nemesis::sent_at;
+use whitewater_explain::timeline::{Action, Event, Flow, FlowId, Parties, Party, readable};
+use whitewater_model::history::Fault;
+
+pub(super) const MESSAGES_MAX: usize = 100_000;
+const REQUEST_LETTERS: usize = 84;
+const REPLY_LETTERS: usize = 60;
+/// The time of the message for which a fault has waited is this exact, in ns.
+const SAME_MOMENT: u64 = 500;
+/// A request that is sent so often with the same text is a heartbeat or a poll.
+const ROUTINE_MIN: usize = 5;
+
+pub(super) struct Message {
+    pub time: u64,
+    /// The time of its last part.
+    end: u64,
+    flow: Flow,
+    sender: Party,
+    /// The process that uses the connection at the end which has opened it.
+    opener: u32,
+    pub text: String,
+    /// Of all its bytes. Different messages can have the same text.
+    pub hash: u64,
+    read_at: Option<u64>,
+    /// Whether its receiver has closed the connection.
+    is_refused: bool,
+}
+
+#[derive(Default)]
+struct Stream {
+    process: u32,
+    sent: u64,
+    read: u64,
+    /// The number of each unread message, after the position of its first byte.
+    unread: VecDeque<(u64, usize)>,
+    /// The number of the last message, if that is a header of HTTP whose body may follow.
+    header: Option<usize>,
+    is_refused: bool,
+}
+
+/// The last [`MESSAGES_MAX`] messages.
+#[derive(Default)]
+pub(super) struct Traffic {
+    messages: VecDeque<Message>,
+    pub dropped: usize,
+    streams: BTreeMap<FlowId, Stream>,
+}
+
+/// A message, and the next one on its connection if that can only be its reply.
+pub(super) struct Call<'a> {
+    pub request: &'a Message,
+    pub reply: Option<&'a Message>,
+    pub is_routine: bool,
+}
+
+impl Traffic {
+    pub fn observe(&mut self, event: &Event, parties: &Parties) {
+        match &event.action {
+            Action::Send(flow, bytes) if parties.joins_hosts(*flow) => {
+                self.add(event, parties.of(event.process), *flow, bytes)
+            }
+            Action::Receive(flow, bytes) => {
+                let Some(stream) = self.streams.get_mut(&flow.id) else { return };
+                stream.read += bytes.len() as u64;
+                let count = stream.unread.partition_point(|(offset, _)| *offset < stream.read);
+                for (_, number) in Vec::from_iter(stream.unread.drain(..count)) {
+                    self.change(number, |message| message.read_at = Some(event.time));
+                }
+            }
+            Action::Close(flow) => {
+                let stream = self.streams.entry(flow.id.reversed()).or_default();
+                stream.is_refused = true;
+                for (_, number) in std::mem::take(&mut stream.unread) {
+                    self.change(number, |message| message.is_refused = true);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn change(&mut self, number: usize, change: impl FnOnce(&mut Message)) {
+        if let Some(position) = number.checked_sub(self.dropped) {
+            change(&mut self.messages[position]);
+        }
+    }
+
+    fn add(&mut self, &Event { time, process, .. }: &Event, sender: Party, flow: Flow, bytes: &[u8]) {
+        // This only asks for the body of a request, whose reply is still to come.
+        if bytes.starts_with(b"HTTP/1.1 100 ") {
+            return self.streams.entry(flow.id).or_default().sent += bytes.len() as u64;
+        }
+        let mut opener = process;
+        if let Some(peer) = self.streams.get_mut(&flow.id.reversed()).filter(|_| flow.id.is_stream()) {
+            peer.header = None;
+            opener = if flow.id.is_from_opener() { process } else { peer.process };
+        }
+        let stream = self.streams.entry(flow.id).or_default();
+        let header = stream.header.take();
+        let number = header.unwrap_or(self.dropped + self.messages.len());
+        stream.header =
+            (header.is_none() && bytes.ends_with(b"\r\n\r\n") && bytes[0].is_ascii_uppercase()).then_some(number);
+        stream.process = process;
+        stream.unread.pop_back_if(|(_, unread)| *unread == number);
+        stream.unread.extend(flow.id.is_stream().then_some((stream.sent, number)));
+        stream.sent += bytes.len() as u64;
+        let (text, is_refused) = (readable(bytes), stream.is_refused);
+        let hash = BuildHasherDefault::<DefaultHasher>::new().hash_one(bytes);
+        if header.is_some() {
+            return self.change(number, |message| {
+                message.text += &format!(" {text}");
+                message.end = time;
+                message.hash ^= hash;
+                message.read_at = None;
+            });
+        }
+        self.messages.push_back(Message {
+            time,
+            end: time,
+            flow,
+            sender,
+            opener,
+            text,
+            hash,
+            read_at: None,
+            is_refused,
+        });
+        if self.messages.len() > MESSAGES_MAX {
+            self.messages.pop_front();
+            self.dropped += 1;
+        }
+    }
+
+    /// Says for each message whether no further readable one follows it before the other side sends. Otherwise it may be a
+    /// notification, or the reply to an earlier request.
+    fn are_alone(&self) -> Vec<bool> {
+        let mut followed = BTreeSet::new();
+        let mut are_alone = Vec::new();
+        for message in self.messages.iter().rev() {
+            followed.remove(&message.flow.id.reversed());
+            are_alone.push(!followed.contains(&message.flow.id));
+            if !message.text.is_empty() {
+                followed.insert(message.flow.id);
+            }
+        }
+        are_alone.reverse();
+        are_alone
+    }
+
+    /// Returns the calls in the order of their requests.
+    pub fn calls(&self) -> Vec<Call<'_>> {
+        let mut calls = Vec::<Call>::new();
+        // The position of the open request of each connection, unless it has several.
+        let mut open = BTreeMap::<FlowId, Option<usize>>::new();
+        let mut counts = BTreeMap::<_, usize>::new();
+        for (message, is_alone) in self.messages.iter().zip(self.are_alone()) {
+            if let Some(Some(position)) = open.remove(&message.flow.id.reversed())
+                && is_alone
+            {
+                calls[position].reply = Some(message);
+                continue;
+            }
+            if message.flow.id.is_from_opener() {
+                open.entry(message.flow.id).and_modify(|position| *position = None).or_insert(Some(calls.len()));
+            }
+            *counts.entry((message.sender, &message.text)).or_default() += 1;
+            calls.push(Call { request: message, reply: None, is_routine: false });
+        }
+        for call in &mut calls {
+            call.is_routine = counts[&(call.request.sender, &call.request.text)] >= ROUTINE_MIN;
+        }
+        calls
+    }
+}
+
+/// Returns the position of the call with the message for which a fault has waited.
+pub(super) fn caught_by(fault: &Fault, calls: &[Call]) -> Option<usize> {
+    let moment = sent_at(fault)? + SAME_MOMENT;
+    let last_part = |call: &Call| call.messages().flat_map(|it| [it.time, it.end]).filter(|time| *time <= moment).max();
+    calls
+        .iter()
+        .enumerate()
+        .filter_map(|(position, call)| Some((last_part(call)?, position)))
+        .max()
+        .map(|(_, position)| position)
+}
+
+impl Call<'_> {
+    pub fn messages(&self) -> impl Iterator<Item = &Message> {
+        [self.request].into_iter().chain(self.reply)
+    }
+
+    pub fn process(&self) -> u32 {
+        self.request.opener
+    }
+
+    /// Returns whether it has come back on the connection of another call.
+    pub fn comes_back_to(&self, other: &Call) -> bool {
+        other.request.flow.id.is_from_opener() && self.request.flow.id == other.request.flow.id.reversed()
+    }
+
+    pub fn is_readable(&self) -> bool {
+        self.messages().any(|message| !message.text.is_empty())
+    }
+
+    pub fn ends(&self, scene: &Scene) -> [Party; 2] {
+        self.request.ends(scene)
+    }
+
+    pub fn involves(&self, node: &str, scene: &Scene) -> bool {
+        self.ends(scene).iter().any(|party| scene.parties.name(*party) == node)
+    }
+
+    /// Returns one step, or two if the reply was late or lost.
+    pub fn steps(&self, scene: &Scene, clue: Option<&Clue>, is_repeat: bool) -> Vec<PathStep> {
+        let step = |message: &Message, reply: Option<&Message>, is_repeat| {
+            let [from, to] = message.ends(scene).map(|party| scene.label_at(party, message.time));
+            let reply = reply.filter(|reply| !reply.text.is_empty()).map(|it| it.payload(scene, clue, REPLY_LETTERS));
+            Fact::Message { from, to, payload: message.payload(scene, clue, REQUEST_LETTERS), reply, is_repeat }
+                .at(message.time)
+        };
+        let is_apart = |reply: &Message| {
+            let mut faults = scene.records.faults.iter().filter_map(|fault| fault.started);
+            reply.read_at.is_none_or(|read| {
+                read - self.request.time > 10 * PROMPT || faults.any(|start| (self.request.time..read).contains(&start))
+            })
+        };
+        match self.reply {
+            Some(reply) if is_apart(reply) => vec![step(self.request, None, is_repeat), step(reply, None, false)],
+            reply => vec![step(self.request, reply, is_repeat)],
+        }
+    }
+}
+
+impl Message {
+    fn ends(&self, scene: &Scene) -> [Party; 2] {
+        [self.sender, scene.parties.receiver(self.flow).unwrap_or_default()]
+    }
+
+    pub fn delivery(&self, scene: &Scene) -> Delivery {
+        match self.read_at {
+            Some(time) if time - self.end > PROMPT => Delivery::Late { delay: time - self.end },
+            _ if self.read_at.is_some() || !self.flow.id.is_stream() => Delivery::Usual,
+            _ if self.is_refused || scene.until == u64::MAX => Delivery::Unread(Obstacle::Unknown),
+            _ if self.end + PROMPT < scene.until => Delivery::Unread(Obstacle::EndOfRecording(scene.until)),
+            _ => Delivery::Open { until: scene.until },
+        }
+    }
+
+    fn payload(&self, scene: &Scene, clue: Option<&Clue>, letters: usize) -> Payload {
+        Payload { text: shortened(&self.text, clue, letters), delivery: self.delivery(scene) }
+    }
+}
+
+/// Keeps the beginning of a text, and the part with the clue. Without one it keeps the end, which has the last reply of a pipeline.
+fn shortened(text: &str, clue: Option<&Clue>, letters: usize) -> String {
+    match clue.and_then(|clue| clue.position_in(text)) {
+        Some(start) if start > letters * 3 / 4 && text.len() > letters => {
+            let rest = &text[text.floor_char_boundary(start - letters / 6)..];
+            clip(text, letters / 2) + &clip(rest, letters / 2)
+        }
+        None if text.chars().count() > letters => {
+            clip(text, letters / 2) + &text[text.floor_char_boundary(text.len() - letters / 2)..]
+        }
+        _ => clip(text, letters),
+    }
+}

@@ -1,0 +1,106 @@
+//! Groups the findings that a reader would take for one bug. Each keeps its number, its run and its place in an accept file.
+
+use crate::{
+    fault_row::named,
+    text::{listed, plural},
+};
+use std::{collections::BTreeSet, path::Path};
+use whitewater_model::{
+    checker::Results,
+    store::{RunDir, read_json},
+};
+use whitewater_search::search::{Case, Finding};
+
+const FAULTS_MAX: usize = 2;
+
+/// A case of a finding.
+#[derive(Clone, Copy)]
+pub(super) struct Member<'a> {
+    pub finding: &'a Finding,
+    pub position: usize,
+}
+
+pub(super) struct Entry<'a> {
+    pub first: Member<'a>,
+    pub others: Vec<(Member<'a>, Relation)>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Relation {
+    Symptom,
+    SameMessage,
+    SameTrial,
+}
+
+pub(super) fn entries(findings: &[Finding]) -> Vec<Entry<'_>> {
+    let mut entries = Vec::<Entry>::new();
+    for finding in findings {
+        let members = (0..finding.cases.len()).map(|position| Member { finding, position });
+        match entries.iter_mut().find_map(|entry| Some((relation(entry.first.finding, finding)?, entry))) {
+            Some((relation, entry)) => entry.others.extend(members.map(|member| (member, relation))),
+            None => entries.push(Entry {
+                first: Member { finding, position: 0 },
+                others: members.skip(1).map(|member| (member, Relation::Symptom)).collect(),
+            }),
+        }
+    }
+    entries
+}
+
+fn relation(first: &Finding, other: &Finding) -> Option<Relation> {
+    if first.is_accepted != other.is_accepted {
+        None
+    } else if first.first().identity.has_same_message(&other.first().identity) {
+        Some(Relation::SameMessage)
+    } else {
+        // All violations of a trial are noted at one time.
+        (first.first_s > 0.0 && first.first_s == other.first_s).then_some(Relation::SameTrial)
+    }
+}
+
+impl Member<'_> {
+    pub fn case(&self) -> &Case {
+        &self.finding.cases[self.position]
+    }
+
+    pub fn run(&self, search: &Path) -> RunDir {
+        RunDir::new(self.finding.folder(search, self.position).join("run"))
+    }
+
+    pub fn headline(&self, search: &Path) -> String {
+        self.finding.headline(search, self.position) + if self.case().is_accepted { " (accepted)" } else { "" }
+    }
+
+    /// Returns its headline below that of the first member.
+    pub fn subheading(&self, relation: Relation, first: &Member, search: &Path) -> String {
+        let number = self.finding.number;
+        let label = match relation {
+            Relation::Symptom => "also".to_owned(),
+            Relation::SameMessage => format!("also, as finding {number}"),
+            Relation::SameTrial => format!("first seen in the same trial, as finding {number}"),
+        };
+        let [own, known] = [self, first].map(|member| member.case());
+        let is_alike = own.observed.identity.has_same_message(&known.observed.identity)
+            && (&own.observed.variant, own.is_accepted) == (&known.observed.variant, known.is_accepted);
+        format!(
+            "{label}: {}",
+            if is_alike { "the same message in another context".to_owned() } else { self.headline(search) }
+        )
+    }
+
+    /// Returns words for the faults that had begun before it in its run.
+    pub fn faults(&self, search: &Path) -> Option<String> {
+        let mut faults = read_json::<Results>(&self.run(search).results()).ok()?.faults;
+        faults.retain(|fault| {
+            fault.started.is_some_and(|start| self.case().observed.time.is_none_or(|time| start <= time))
+        });
+        let kinds = Vec::from_iter(BTreeSet::from_iter(faults.iter().map(|fault| fault.nemesis.clone())));
+        let number = plural(faults.len() as u64, "fault", "faults");
+        let doubt = if self.finding.is_shrunk || faults.len() == 1 { "" } else { "; it may not need them all" };
+        Some(match faults.len() {
+            0 => "without a fault".to_owned(),
+            1..=FAULTS_MAX => format!("after {number}: {}{doubt}", Vec::from_iter(faults.iter().map(named)).join("; ")),
+            _ => format!("after {number} ({}){doubt}", listed(&kinds)),
+        })
+    }
+}

@@ -1,0 +1,96 @@
+//! The result of a search for a terminal.
+
+use super::{
+    ends,
+    entry::{Entry, Member, entries},
+    events, evidence, headline, page, points,
+    progress::Progress,
+    sources, trend, undecided, warnings, worlds,
+};
+use crate::{
+    Headline,
+    figures::in_one_line,
+    lead::Lead,
+    text::{duration_of, from_here, plural},
+    verdict,
+    wrap::{COLUMNS, beside},
+};
+use std::{path::Path, time::Duration};
+use whitewater_search::search::State;
+
+/// The column in which the text after a name begins.
+const BESIDE: usize = 11;
+
+fn row(name: &str, text: &str) -> String {
+    beside(&format!("{name:BESIDE$}"), text)
+}
+
+pub fn text(state: &State, folder: &Path, is_verbose: bool) -> String {
+    let mut text = String::from_iter(entries(&state.findings).iter().map(|it| entry(it, folder, is_verbose)));
+    for (kind, group) in state.groups() {
+        text += &format!("\n{}", beside("?    ", &undecided(kind, &group)));
+        text.extend(group.reproduce.map(|reproduce| format!("{reproduce}\n")));
+    }
+    let faults = plural(state.coverage.faults.values().map(|tally| tally.worked).sum(), "fault", "faults");
+    let spent = duration_of(Duration::from_secs(state.spent_s as u64));
+    text += "\n";
+    text += &row("tried", &format!("{} with {faults} in {spent}", plural(state.trials, "trial", "trials")));
+    if !state.has_open_finding() {
+        text.extend(Progress::of(state).lines().map(|line| row("", &line)));
+    }
+    if is_verbose {
+        text += &statistics(state);
+    }
+    text += &row("not tested", &in_one_line(&untested(state), if is_verbose { usize::MAX } else { COLUMNS - BESIDE }));
+    text.extend(warnings(state).iter().map(|warning| row("warning", warning)));
+    text += &format!("{:BESIDE$}{}\n", "report", from_here(&folder.join(page::FILE)).display());
+    let (exit, mut reason) = state.verdict_in_parts();
+    let untried = state.untried();
+    reason.remarks.retain(|remark| is_verbose || !untried.contains(remark));
+    let Headline { sign, word, .. } = headline(state, exit);
+    format!("{text}\n{}", verdict::text(&format!("{sign} {word}"), &reason, exit, COLUMNS))
+}
+
+fn statistics(state: &State) -> String {
+    let mut text = row("trials", &ends(&state.account)) + &row("world", &worlds(state));
+    text.extend(sources(state).map(|sources| row("sources", &sources)));
+    text += &row("seen", &trend(state));
+    text += &row("events", &events(state));
+    text.extend(points::tables(state).map(|table| row(table.label, &table.sentence())));
+    text
+}
+
+fn untested(state: &State) -> Vec<String> {
+    let [faults, workloads, _] = state.coverage.unreached();
+    let variants = state.untested_variants().into_iter().map(|name| format!("the variant {name}"));
+    let actions = state.coverage.untested_actions().into_iter().map(|name| format!("the action {name}"));
+    variants.chain(actions).chain([faults, workloads].concat().into_iter().map(str::to_owned)).collect()
+}
+
+fn entry(Entry { first, others }: &Entry, folder: &Path, is_verbose: bool) -> String {
+    let indented = |text: String| beside("     ", &text);
+    let sign = format!("{} {:<2} ", if first.finding.is_accepted { '–' } else { '✗' }, first.finding.number);
+    let mut text = format!("\n{}", beside(&sign, &first.headline(folder)));
+    text.extend(first.faults(folder).map(indented));
+    text.extend(is_verbose.then(|| details(first)));
+    if !first.finding.is_accepted {
+        let lead = Lead::read(&first.run(folder));
+        let Lead { cause, command } =
+            lead.unwrap_or_else(|| Lead { cause: None, command: first.case().reproduce.clone() });
+        text.extend(cause.map(indented));
+        text += &format!("     {command}\n");
+    }
+    for (member, relation) in others {
+        text += &beside("   · ", &member.subheading(*relation, first, folder));
+        text += &format!("     {}\n", from_here(member.run(folder).path()).display());
+        text.extend(is_verbose.then(|| details(member)));
+    }
+    text
+}
+
+fn details(member: &Member) -> String {
+    let (finding, case) = (member.finding, member.case());
+    let mut lines = if member.position == 0 { vec![finding.title(), evidence(finding)] } else { Vec::new() };
+    lines.push(format!("{}: {}", finding.name_of(case), case.observed.summary));
+    String::from_iter(lines.iter().map(|line| beside("     ", line))) + &case.reproduce + "\n"
+}
