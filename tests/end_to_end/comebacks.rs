@@ -30,9 +30,8 @@ fn the_final_reads_ask_every_node_for_every_key() {
 #[test]
 #[ignore = "needs a sandbox and Python"]
 fn a_node_that_refuses_is_named_only_if_it_has_served() {
-    let said = with_restarted(r#"lambda request: error(11, "broken")"#).simulate(OPTIONS, 0);
-    let verdict = said.rsplit("VALID").next().expect("a verdict");
-    assert!(verdict.contains("node n3 served before, and refused all final reads: error 11: broken"), "{said}");
+    let said = with_restarted(r#"lambda request: error(11, "broken")"#).simulate(OPTIONS, 3);
+    assert!(said.contains("`read` at n3 did not work again in the time for recovery: error 11: broken"), "{said}");
 
     let followers = r#"serve(in_memory() if NAME == "n1" else lambda request: error(11, "not the leader"))"#;
     let said = SmallSystem::new(followers).faults(&[KILL_N3]).simulate(OPTIONS, 0);
