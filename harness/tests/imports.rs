@@ -36,7 +36,7 @@ const MODEL: &[(&str, &str)] = &[
     ("outcome", ""),
     ("exit", ""),
     ("store", "outcome test"),
-    ("symptom", "exit"),
+    ("symptom", "exit test"),
     ("verdict", "exit store symptom test"),
 ];
 
@@ -513,7 +513,7 @@ const NAMES_ALLOWED: &[(&str, &str)] = &[
     ("reports/src/html/history.rs", "reset"),
     ("src/cli.rs", "partition"),
     // The label of each line about a node that was started again.
-    ("reports/src/explanation/crash/text.rs", "restart"),
+    ("reports/src/explanation/story/text.rs", "restart"),
     // A field of a message or of a file.
     ("checker/src/raft_messages/decode/etcd/frames.rs", "message"),
     ("checker/src/assertions/line.rs", "message"),

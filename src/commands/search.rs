@@ -164,7 +164,8 @@ fn print(state: &State, folder: &Path, format: Format, is_verbose: bool) -> Resu
     }
     let (exit, reason) = state.verdict();
     let json = Json { exit_code: exit_of(exit).code(), reason, state };
-    format.print(&json, || reports::search::text(state, folder, is_verbose))?;
+    let text = if is_verbose { reports::search::text } else { reports::search::brief_text };
+    format.print(&json, || text(state, folder))?;
     Ok(exit_of(exit))
 }
 

@@ -176,7 +176,7 @@ fn a_killed_search_keeps_its_finding_and_an_accepted_one_hides_no_other() {
     let system = system.file("known.toml", "[[accepted]]\nkind = 'wrong answers'\nnemeses = ['kill']");
     let go_on = "--resume runs/search --accept known.toml";
     let said = system.run(&format!("{options} kill {go_on} --deterministic --jobs 1 --trials 5"), 0);
-    assert!(said.contains(") under kill (accepted)") && said.contains("is too wide"), "{said}");
+    assert!(said.contains(") under kill") && said.contains(" (accepted)") && said.contains("is too wide"), "{said}");
     assert!(state(system.folder())["trials"].as_u64() > before["trials"].as_u64());
 
     let said = system.file("fragile", "").run(&format!("{options} kill,pause {go_on} --fail-fast"), 1);

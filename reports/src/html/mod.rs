@@ -230,7 +230,7 @@ fn charts(run: &Run, records: &Records, lines: &[NodeLines]) -> Markup {
             @if !run.lanes.is_empty() { (chart("roles", "Nodes", if run.has_terms() { "the role of each, with its term" } else { "the state of each" })) }
             @if !run.operations.is_empty() {
                 (chart("latency", "Latency", "of each operation, at its start"))
-                (chart("throughput", "Availability", "operations per second, and outages"))
+                (chart("throughput", if run.is_one_machine() { "Throughput" } else { "Availability" }, "operations per second, and outages"))
             }
             p.hint.scripted hidden { "Click on a chart to select a time, or an operation. Drag to zoom."
                 button #closer type="button" { "Zoom in" }

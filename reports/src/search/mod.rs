@@ -7,7 +7,7 @@ mod points;
 mod progress;
 mod text;
 
-pub use text::text;
+pub use text::{brief_text, text};
 
 use crate::{
     Ended, Headline, Tone,
@@ -192,7 +192,7 @@ mod tests {
         ];
         let state = State { findings, ..State::default() };
         assert_eq!(Vec::from_iter(entry::entries(&state.findings).iter().map(|it| it.first.finding.number)), [1, 3, 5]);
-        for report in [text(&state, Path::new("none"), false), page::page(&state, Path::new("none"), None)] {
+        for report in [brief_text(&state, Path::new("none")), page::page(&state, Path::new("none"), None)] {
             assert!((1..=5).all(|number| report.contains(&format!("findings/{number}/run"))), "{report}");
             assert!(report.contains("the peer is gone"), "{report}");
         }
@@ -220,7 +220,7 @@ mod tests {
         let [page, junit] =
             [page::FILE, "junit.xml"].map(|name| fs::read_to_string(folder.path().join(name)).expect(name));
         assert!(page.contains("&lt;no answer&gt;") && page.contains("entry 1 matches nothing"));
-        for report in [page, junit, text(&state, folder.path(), false)] {
+        for report in [page, junit, brief_text(&state, folder.path())] {
             assert!(report.contains("in the variant safe") && report.contains("again"), "{report}");
         }
     }

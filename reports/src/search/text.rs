@@ -25,7 +25,17 @@ fn row(name: &str, text: &str) -> String {
     beside(&format!("{name:BESIDE$}"), text)
 }
 
-pub fn text(state: &State, folder: &Path, is_verbose: bool) -> String {
+pub fn text(state: &State, folder: &Path) -> String {
+    text_of(state, folder, true)
+}
+
+/// As [`text`], without the statistics.
+#[doc(hidden)]
+pub fn brief_text(state: &State, folder: &Path) -> String {
+    text_of(state, folder, false)
+}
+
+fn text_of(state: &State, folder: &Path, is_verbose: bool) -> String {
     let mut text = String::from_iter(entries(&state.findings).iter().map(|it| entry(it, folder, is_verbose)));
     for (kind, group) in state.groups() {
         text += &format!("\n{}", beside("?    ", &undecided(kind, &group)));
