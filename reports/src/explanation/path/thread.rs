@@ -178,6 +178,12 @@ fn by_importance<'a>(links: &[Link<'a>], hit: &BTreeSet<usize>, scene: &Scene) -
         let rank = match before {
             _ if hit.contains(&index) => 0,
             Some((_, old)) if is_repeat || old != reply => 1,
+            // A fault may have kept a program from sending anything, and then has hit no message.
+            None if hit.is_empty()
+                && scene.records.in_force((call.request.time, call.request.time)).next().is_some() =>
+            {
+                1
+            }
             None if is_new_kind => 2,
             None => 3,
             // A poll has got the same answer again.
