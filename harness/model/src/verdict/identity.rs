@@ -187,7 +187,7 @@ impl Identity {
         self.covers(other) && other.covers(self)
     }
 
-    /// Returns whether both are crashes with one message, whoever has called the failing function.
+    /// Returns whether both are crashes with one message. The callers of the failing function may differ.
     #[doc(hidden)]
     pub fn has_same_message(&self, other: &Identity) -> bool {
         let (Identity::Crash { message, frames, .. }, Identity::Crash { message: said, frames: found, .. }) =
