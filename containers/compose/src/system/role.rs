@@ -1,0 +1,247 @@
+//! Writes the table of one role.
+
+use super::{
+    addresses::Addresses,
+    mounts::Mounts,
+    names::Names,
+    purpose::{Purpose, Purposes},
+    template::template,
+    volumes::Volumes,
+    words,
+};
+use crate::{
+    Mapping, Report, Stack,
+    model::{Condition, Parsed, Service, Strings},
+    report::list,
+};
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+
+/// The signals that a system file takes, with their numbers on Linux.
+const STOP_SIGNALS: [(&str, &str); 7] =
+    [("HUP", "1"), ("INT", "2"), ("QUIT", "3"), ("USR1", "10"), ("USR2", "12"), ("TERM", "15"), ("WINCH", "28")];
+/// No test has this many nodes.
+const REPLICAS_MAX: u32 = 100;
+
+/// What is known about the stack as a whole.
+pub struct Context<'a> {
+    pub stack: &'a Stack,
+    pub addresses: Addresses<'a>,
+    pub names: Names<'a>,
+    pub mounts: BTreeMap<&'a str, Mounts>,
+    pub volumes: Volumes,
+    pub purposes: Purposes<'a>,
+}
+
+pub fn table(name: &str, context: &Context<'_>, report: &mut Report) -> Mapping {
+    let mut role = Role { name, service: &context.stack.services[name], context, report, table: Mapping::new() };
+    role.purpose();
+    role.process();
+    role.names();
+    role.mounts();
+    role.health();
+    role.start_order();
+    role.restart();
+    role.stop();
+    role.table
+}
+
+struct Role<'a> {
+    name: &'a str,
+    service: &'a Service,
+    context: &'a Context<'a>,
+    report: &'a mut Report,
+    table: Mapping,
+}
+
+impl Role<'_> {
+    /// Sets a key, unless its value is empty.
+    fn set(&mut self, key: &str, value: impl Into<Value>) {
+        let value = value.into();
+        if ![Value::Null, json!(""), json!([]), json!({})].contains(&value) {
+            self.table.insert(key.to_owned(), value);
+        }
+    }
+
+    fn is_overridden(&self, key: &str) -> bool {
+        self.service.extension.role.contains_key(key)
+    }
+
+    fn purpose(&mut self) {
+        let (purpose, note) = self.context.purposes.of(self.name);
+        self.report.note(self.name, note);
+        match purpose {
+            Purpose::Tested => {}
+            Purpose::Dependency => self.set("dependency", true),
+            Purpose::Job => self.set("job", true),
+        }
+        let replicas = self.service.replicas();
+        if replicas > REPLICAS_MAX {
+            self.report.refuse(self.name, "deploy.replicas", "these are too many nodes; set `count` in `x-whitewater`");
+        }
+        if replicas > 1 {
+            self.set("count", replicas);
+        }
+        if replicas > 1 && purpose != Purpose::Job && !self.is_overridden("needs") {
+            self.set("needs", "all");
+            self.report
+                .note(self.name, "service is demanded only while all replicas are healthy; `needs` demands more");
+        }
+    }
+
+    fn process(&mut self) {
+        let service = self.service;
+        self.set("image", service.image.as_str());
+        self.set("working_directory", service.working_dir.as_str());
+        // `${UID}:${GID}` leaves a colon if the variables are not set.
+        self.set("user", service.user.trim_end_matches(':'));
+        self.set("groups", service.group_add.clone());
+        if let Some(words) = self.command("entrypoint", service.entrypoint.as_ref()) {
+            self.table.insert("entrypoint".to_owned(), if words == [""] { json!([]) } else { words.into() });
+        }
+        let command = self.command("command", service.command.as_ref());
+        self.set("command", command);
+        let mut environment = Mapping::new();
+        for (name, value) in &service.environment {
+            if let Some(value) = value {
+                environment.insert(name.clone(), self.template(&format!("environment.{name}"), value).into());
+            }
+        }
+        self.set("environment", environment);
+    }
+
+    fn command(&mut self, key: &str, written: Option<&Strings>) -> Option<Vec<String>> {
+        let text = match written.filter(|_| !self.is_overridden(key))? {
+            Strings::List(words) => return Some(self.templates(key, words)),
+            Strings::One(text) => text,
+        };
+        let Some(split) = words::split(text) else {
+            self.report.refuse(
+                self.name,
+                key,
+                "a quote, bracket or escape is not complete; correct it, or write a list",
+            );
+            return None;
+        };
+        if let Some(operator) = split.operator {
+            self.report
+                .warn(self.name, format!("`{key}` ends before `{operator}`, as in Compose, because no shell runs it"));
+        }
+        Some(self.templates(key, &split.words))
+    }
+
+    fn templates(&mut self, key: &str, words: &[String]) -> Vec<String> {
+        words.iter().map(|word| self.template(key, word)).collect()
+    }
+
+    fn template(&mut self, key: &str, text: &str) -> String {
+        self.context.addresses.check_subnets(self.name, &format!("`{key}`"), text, self.report);
+        template(text, &self.context.addresses).unwrap_or_else(|mistake| {
+            self.report.refuse(self.name, key, mistake.to_string());
+            String::new()
+        })
+    }
+
+    fn names(&mut self) {
+        let Context { stack, names, .. } = self.context;
+        self.set("hostname", self.service.hostname.as_str());
+        self.set("aliases", names.aliases(self.name));
+        self.set("extra_hosts", json!(names.extra_hosts.get(self.name)));
+        if self.service.container_name.is_empty() {
+            let numbers = 1..=self.service.replicas().min(REPLICAS_MAX);
+            let containers =
+                Vec::from_iter(numbers.map(|number| format!("{}-{}-{number}", stack.project.name, self.name)));
+            self.set("host_names", containers);
+        }
+    }
+
+    fn mounts(&mut self) {
+        let Context { addresses, mounts, volumes, .. } = self.context;
+        let mounts = &mounts[self.name];
+        addresses.check_mounts(self.name, mounts, self.report);
+        self.set(
+            "mounts",
+            Value::from_iter(mounts.iter().map(|(target, mount)| (target, volumes.text(&mount.source)))),
+        );
+        let root = self.service.read_only.0.then_some("/");
+        let targets = mounts.iter().filter(|(_, mount)| mount.is_read_only).map(|(target, _)| target.as_str());
+        self.set("read_only", Vec::from_iter(root.into_iter().chain(targets)));
+    }
+
+    fn health(&mut self) {
+        const KEY: &str = "healthcheck.test";
+        let Some(check) = &self.service.healthcheck else { return };
+        if self.is_overridden("ready") || self.context.purposes.of(self.name).0 == Purpose::Job {
+            return;
+        }
+        if check.is_disabled() {
+            return self.set("ready", "running");
+        }
+        let (form, words) = match &check.test {
+            Some(script @ Strings::One(_)) => ("CMD-SHELL", script.as_slice()),
+            Some(Strings::List(words)) if !words.is_empty() => (words[0].as_str(), &words[1..]),
+            _ => return,
+        };
+        let mut command = match (form, words) {
+            ("CMD", [_, ..]) => Vec::new(),
+            ("CMD-SHELL", [_, ..]) => vec!["/bin/sh".to_owned(), "-c".to_owned()],
+            _ => return self.report.refuse(self.name, KEY, "write CMD or CMD-SHELL, and then the command"),
+        };
+        command.extend(self.templates(KEY, words));
+        self.set("ready", command);
+    }
+
+    fn start_order(&mut self) {
+        let conditions = self.service.depends_on.iter().map(|(other, dependency)| match dependency.condition {
+            Condition::Started => (other, "started"),
+            Condition::Healthy => (other, "ready"),
+            Condition::Completed => (other, "completed"),
+        });
+        self.set("depends_on", Value::from_iter(conditions));
+    }
+
+    fn restart(&mut self) {
+        let service = self.service;
+        let (key, policy, attempts) = match (&service.deploy.restart_policy, service.restart.split_once(':')) {
+            (Some(policy), _) => {
+                ("deploy.restart_policy", policy.condition.as_deref().unwrap_or("any"), policy.max_attempts.as_deref())
+            }
+            (None, Some((policy, attempts))) => ("restart", policy, Some(attempts)),
+            (None, None) => ("restart", service.restart.as_str(), None),
+        };
+        let is_job = self.context.purposes.of(self.name).0 == Purpose::Job;
+        match policy {
+            "" | "no" | "none" | "false" => return,
+            "always" | "unless-stopped" | "any" if !is_job => self.set("supervised", true),
+            "always" | "unless-stopped" | "any" | "on-failure" => self.set("supervised", "on-failure"),
+            _ => self.report.refuse(
+                self.name,
+                key,
+                format!("`{policy}` is unknown; write no, always, unless-stopped or on-failure"),
+            ),
+        }
+        if attempts.is_some_and(|attempts| attempts != "0") {
+            self.report
+                .warn(self.name, format!("the limit in `{key}` is ignored: a node is restarted any number of times"));
+        }
+    }
+
+    fn stop(&mut self) {
+        self.set("stop_grace", self.service.stop_grace_period.map(|Parsed(time)| super::time_text(*time)));
+        let written = self.service.stop_signal.to_uppercase();
+        if written.is_empty() || self.is_overridden("stop_signal") {
+            return;
+        }
+        match STOP_SIGNALS.iter().find(|(name, number)| [*name, *number].contains(&written.trim_start_matches("SIG"))) {
+            Some((name, _)) => self.set("stop_signal", format!("SIG{name}")),
+            None => {
+                let known = list(STOP_SIGNALS.map(|(name, _)| format!("SIG{name}")));
+                self.report.refuse(
+                    self.name,
+                    "stop_signal",
+                    format!("{written} is not supported; in `x-whitewater`, set it to one of {known}"),
+                );
+            }
+        }
+    }
+}
