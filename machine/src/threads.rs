@@ -61,6 +61,12 @@ pub(crate) fn is_halted(pid: u32) -> bool {
     states(pid).all(|state| ['T', 'D', 'Z', 'X'].contains(&state))
 }
 
+/// Returns whether a thread of a process computes, or waits for a CPU or a disk.
+#[doc(hidden)]
+pub fn is_busy(pid: u32) -> bool {
+    states(pid).any(|state| ['R', 'D'].contains(&state))
+}
+
 /// Returns whether a process has ended, even if it has not been reaped.
 pub(crate) fn has_ended(pid: u32) -> bool {
     states(pid).all(|state| ['Z', 'X'].contains(&state))

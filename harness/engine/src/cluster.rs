@@ -5,10 +5,12 @@ mod clock;
 mod disk;
 pub(crate) mod end;
 mod failures;
+mod first_start;
 mod leaders;
 mod members;
 mod pipes;
 mod polling;
+mod ports;
 pub(crate) mod reservation;
 pub(crate) mod restarts;
 pub(crate) mod stop;
@@ -20,13 +22,12 @@ use crate::{
     assertions::{Collector, Followed, Source},
     client::Endpoint,
     disk::{NodeDisk, Wound},
-    future::within,
     lock,
     monitor::Monitor,
     net::{Pipes, Post, ProxyThread},
     points::Hosts,
     store::RunDir,
-    system::{InnerRequest, Joining, NodeStatus, Profile, System},
+    system::{InnerRequest, Joining, NodeStatus, Profile, RoleSpec, System},
     test::{NetworkKind, NodeSpec, RunSpec, Test},
     view,
     world::{
@@ -39,7 +40,6 @@ use crate::{
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs, io,
-    net::IpAddr,
     ops::Deref,
     process::Command,
     sync::{Arc, Mutex},
@@ -79,6 +79,8 @@ pub struct Cluster {
     leaders: Mutex<leaders::Leaders>,
     pollers: Mutex<polling::Pollers>,
     joiners: Mutex<members::Joiners>,
+    /// The ports of each node without a health check at the end of the first start.
+    first_ports: Mutex<BTreeMap<String, BTreeSet<u16>>>,
     start_time: Duration,
     post: Option<Post>,
     pub(crate) reservations: reservation::Reservations,
@@ -171,7 +173,7 @@ impl Cluster {
         run: &RunDir,
         tell: &(dyn Fn(&str) + Sync),
     ) -> Result<Cluster, WorldError> {
-        let (profile, nodes) = (system.profile(test), [world.nodes(), world.spares()].concat());
+        let (profile, nodes) = (system.profile(test), test.all_node_names());
         let open = || match test.deterministic {
             true => Collector::simulated(run, &nodes),
             false => Collector::open(run, &nodes, test.network == NetworkKind::Sandbox),
@@ -197,6 +199,7 @@ impl Cluster {
             leaders: Mutex::default(),
             pollers: Mutex::default(),
             joiners: Mutex::default(),
+            first_ports: Mutex::default(),
             start_time: Duration::ZERO,
             post,
             reservations: Default::default(),
@@ -221,56 +224,6 @@ impl Cluster {
         }
     }
 
-    /// Starts the processes of all nodes for the first time.
-    pub(crate) async fn launch(&self) -> Result<(), WorldError> {
-        self.launch_some(&Vec::from_iter(self.nodes())).await
-    }
-
-    async fn launch_some(&self, nodes: &[&String]) -> Result<(), WorldError> {
-        for node in nodes {
-            self.restart(node)?;
-            self.sleep(self.profile.first_start_interval).await;
-        }
-        Ok(())
-    }
-
-    /// Starts and prepares the nodes, the dependencies first. Returns how long they took to answer.
-    async fn start_nodes(&self, tell: &(dyn Fn(&str) + Sync)) -> Result<Duration, WorldError> {
-        let (dependencies, others): (Vec<_>, Vec<_>) = self.nodes().iter().partition(|node| self.is_dependency(node));
-        for node in dependencies.iter().filter(|_| self.test.deterministic) {
-            if let IpAddr::V4(host) = self.client_address(node).ip() {
-                simulator::guest::spare(host).map_err(WorldError::Unprepared)?;
-            }
-        }
-        let (mut start_time, limit) = (Duration::ZERO, self.start_limit());
-        let answered = async {
-            for nodes in [dependencies, others] {
-                self.launch_some(&nodes).await?;
-                let start = self.now();
-                for node in nodes {
-                    self.wait_answering_since(node, start, limit).await?;
-                    tell(node);
-                }
-                start_time += self.now() - start;
-            }
-            Ok::<(), WorldError>(())
-        };
-        let answered = tokio::select! {
-            answered = answered => answered,
-            sentence = self.await_mistake() => return Err(WorldError::Protocol(sentence)),
-            never = self.restart_stopped() => match never {},
-        };
-        if let Err(error) = answered {
-            return Err(self.explain_start(error).await);
-        }
-        if let Some(sentence) = self.mistake().await {
-            return Err(WorldError::Protocol(sentence));
-        }
-        self.prepare(limit).await?;
-        self.settle_disks();
-        Ok(start_time)
-    }
-
     /// Nodes are set up long before their power fails.
     pub(crate) fn settle_disks(&self) {
         self.nodes().iter().filter_map(|node| self.disk(node)).for_each(NodeDisk::settle);
@@ -282,19 +235,6 @@ impl Cluster {
 
     pub(crate) fn assertions(&self) -> Option<&Collector> {
         self.assertions.as_ref()
-    }
-
-    async fn prepare(&self, limit: Duration) -> Result<(), WorldError> {
-        let (nodes, start) = (self.endpoints(), self.now());
-        loop {
-            let left = limit.saturating_sub(self.now() - start);
-            match within(left + POLL, self.system.capabilities().startup.prepare(&nodes)).await {
-                Ok(()) => return Ok(()),
-                Err(error) if error.kind() == io::ErrorKind::InvalidInput => return Err(WorldError::Unprepared(error)),
-                Err(error) if self.now() - start >= limit => return Err(WorldError::NotPrepared { limit, error }),
-                Err(_) => self.sleep(self.poll_pause(start)).await,
-            }
-        }
     }
 
     /// Returns how long the nodes may take to answer for the first time, and then to elect a leader.
@@ -338,7 +278,15 @@ impl Cluster {
     }
 
     pub fn is_dependency(&self, node: &str) -> bool {
-        self.system.spec().role(Some(self.test.role_name(node))).is_dependency
+        self.role_spec(node).is_dependency
+    }
+
+    pub fn role_spec(&self, node: &str) -> &RoleSpec {
+        self.system.spec().role(Some(self.test.role_name(node)))
+    }
+
+    fn is_job(&self, node: &str) -> bool {
+        self.test.role_of(node).is_some_and(|role| role.is_job())
     }
 
     /// Only in a sandbox do the nodes have addresses of their own.
@@ -418,7 +366,9 @@ impl Cluster {
         self.forget_poller(&spec.name);
         lock(&self.outlets).remove(&spec.name).iter().flatten().for_each(|file| file.retire());
         let commands = self.commands(spec, true);
-        if let Some(monitor) = &self.monitor {
+        if let Some(monitor) = &self.monitor
+            && !self.is_job(&spec.name)
+        {
             monitor.checker().note_start(monitor.position(&spec.name), false);
             if self.is_erased(&spec.name) {
                 monitor.note_data_loss(&spec.name);
@@ -475,7 +425,8 @@ impl Cluster {
         self.clock(node).inspect(|clock| clock.adopt(&self.pids(node)));
     }
 
-    /// Waits until a node answers at its client address. Returns an error as soon as its process has ended.
+    /// Waits until a node answers at its client address. Returns an error as soon as its process has ended, unless
+    /// it has completed its work.
     ///
     /// # Errors
     /// Returns an error if the node has ended, or does not answer within `limit`.
@@ -492,10 +443,16 @@ impl Cluster {
     ) -> Result<NodeStatus, WorldError> {
         let address = self.control_address(node);
         loop {
-            if matches!(self.state(node), ProcessState::Dead | ProcessState::NotStarted) && !self.is_due(node) {
-                return Err(self.ended(node));
+            if matches!(self.state(node), ProcessState::Dead | ProcessState::NotStarted) {
+                if self.has_completed(node) || self.is_between_rounds(node) {
+                    return Ok(NodeStatus::default());
+                }
+                if !self.is_due(node) {
+                    return Err(self.ended(node));
+                }
             }
-            let error = match self.status(address).await {
+            let answer = self.status(address).await;
+            let error = match self.check_ports(node).and(answer) {
                 Ok(_) if self.is_due(node) => io::Error::other("it has stopped"),
                 Ok(status) => {
                     self.note_answer(node);

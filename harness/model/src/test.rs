@@ -511,6 +511,7 @@ impl Test {
     /// Returns the names of nodes that do not exist at the start, but may be added.
     pub fn spare_names(&self) -> Vec<String> {
         let is_changed = self.has(Equipment::SpareNode);
-        (self.nodes + 1..=self.nodes + usize::from(is_changed)).map(|number| format!("n{number}")).collect()
+        let last = self.nodes + self.job_names().len();
+        (last + 1..=last + usize::from(is_changed)).map(|number| format!("n{number}")).collect()
     }
 }

@@ -6,6 +6,7 @@
 
 mod error;
 mod kernel;
+mod listeners;
 pub mod local;
 mod process;
 mod processes;
@@ -16,6 +17,8 @@ mod states;
 pub use crate::history::ProcessState;
 pub use error::WorldError;
 pub use kernel::{keep_as_log, open_output};
+#[doc(hidden)]
+pub use listeners::service_ports;
 pub use process::{ChildEnd, Ended, OwnEnd, ProcessEnd, UnexpectedExit};
 pub use processes::{Connect, NodeNetwork, ProcessWorld};
 pub use site::{LastWords, MAIN_PROCESS, NodeSpec, PeerSpec, Site, SiteNode};
@@ -164,6 +167,12 @@ pub trait World: Send + Sync {
     #[doc(hidden)]
     fn end_by<'a>(&'a self, node: &'a str, _signal: Signal, limit: Duration) -> BoxFuture<'a, Option<Ended>> {
         self.end(node, limit)
+    }
+
+    /// The same, but only the main process gets the signal. The others are killed as soon as it has ended.
+    #[doc(hidden)]
+    fn end_main_by<'a>(&'a self, node: &'a str, signal: Signal, limit: Duration) -> BoxFuture<'a, Option<Ended>> {
+        self.end_by(node, signal, limit)
     }
 
     /// Ends all nodes at the same time, as [`World::end`] does. Returns how each one that was still alive has ended.

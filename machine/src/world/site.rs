@@ -28,6 +28,8 @@ pub struct SiteNode {
     pub name: String,
     /// Whether the node does not exist at the beginning, and may be added.
     pub is_spare: bool,
+    /// Whether it only runs a program during the set-up. It is then among neither the nodes nor the spares of its world.
+    pub is_job: bool,
     /// The folder that has the following files.
     pub folder: PathBuf,
     pub data: PathBuf,

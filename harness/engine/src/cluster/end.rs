@@ -3,9 +3,9 @@
 use super::Cluster;
 use crate::{
     lock,
-    system::LogRules,
+    system::{LogRules, Restart},
     verdict::{EndFacts, Manner, Rule, Stall},
-    world::{ChildEnd, Ended, ProcessEnd, UnexpectedExit},
+    world::{ChildEnd, Ended, ProcessEnd, ProcessState, UnexpectedExit},
 };
 use simulator::guest::{self, CrashKind, Deadlock};
 use std::{os::unix::process::ExitStatusExt, process::ExitStatus, time::Instant};
@@ -54,6 +54,11 @@ impl Cluster {
             && !has_panicked(status, &last_output, rules);
         let begun = self.begun(&node);
         let has_reason = status.success() || self.may_feel_fault(begun) || self.may_be_early(begun, noticed);
+        let is_supervised = match self.role_spec(&node).restart {
+            Restart::Never => false,
+            Restart::OnFailure => !status.success(),
+            Restart::Always => true,
+        };
         let conditions = [
             (Rule::AskedToStop, was_asked_to_end),
             (Rule::OwnDisk, was_failure_expected && status.code().is_some_and(|code| code != 0)),
@@ -61,7 +66,8 @@ impl Cluster {
             // A system whose files are known has to refuse them in its own way.
             (Rule::DamagedFile, is_damaged && self.system.capabilities().data_files.is_none()),
             (Rule::Announced, has_reason && is_announced),
-            (Rule::Supervised, has_reason && self.system.spec().role(Some(self.test.role_name(&node))).is_supervised),
+            (Rule::Supervised, has_reason && is_supervised),
+            (Rule::Completed, status.success() && self.may_be_job(&node) && self.state(&node) == ProcessState::Dead),
             (Rule::DiskError, self.has_disk_error(&node)),
         ];
         let facts = EndFacts::new(Manner::of(status, guest::has_bad_access(pid), &last_output, rules), conditions);
@@ -114,6 +120,11 @@ impl Cluster {
             last_output: self.last_output(node),
             facts: EndFacts::new(Manner::Deadlock, [(Rule::DiskError, self.has_disk_error(node))]),
         })
+    }
+
+    /// Returns whether nothing shows that a node is meant to keep running.
+    pub(super) fn may_be_job(&self, node: &str) -> bool {
+        self.role_spec(node).lacks_health_check && self.first_ports(node).is_empty()
     }
 
     /// Returns when the last process of a node was started.

@@ -6,6 +6,7 @@ use crate::{
     disk::{DiskError, Wound},
     future::join_all,
     lock,
+    system::StopProcess,
     verdict::{Manner, Rule},
     world::{Ended, ProcessState, UnexpectedExit},
 };
@@ -44,6 +45,8 @@ pub(super) struct Ends {
     all: Vec<NodeEnd>,
     /// Those after which the node is started again.
     stops: Vec<Stop>,
+    /// The nodes that have exited with 0 as a job does, and stay down.
+    completed: BTreeSet<String>,
     /// The nodes that are being removed or added, and those of them that have ended.
     changing: BTreeSet<String>,
     newly_ended: BTreeSet<String>,
@@ -107,6 +110,17 @@ impl Cluster {
         if !ends.all.iter().any(|known| known.pid == end.pid && is_shown(known)) {
             ends.all.push(end);
         }
+    }
+
+    /// Returns whether a node has turned out to be a job. It gets no more faults, and need not be ready.
+    pub fn has_completed(&self, node: &str) -> bool {
+        self.role_spec(node).lacks_health_check && self.ends().completed.contains(node)
+    }
+
+    /// Returns whether a node has exited as a job does, but its supervisor is going to start it again.
+    pub(super) fn is_between_rounds(&self, node: &str) -> bool {
+        let is_waiting = |stop: &mut Stop| stop.exit.status.success() && !stop.is_restarted;
+        self.may_be_job(node) && self.ends().open(node).any(is_waiting)
     }
 
     pub(crate) fn stops(&self) -> Vec<Stop> {
@@ -212,7 +226,7 @@ impl Cluster {
 
     /// Returns how long a node stays down that has stopped so often in a row. A supervisor waits longer each time.
     fn pause_after(&self, node: &str, stops: u32) -> Duration {
-        let backs_off = stops > 1 && self.system.spec().role(Some(self.test.role_name(node))).is_supervised;
+        let backs_off = stops > 1 && self.role_spec(node).is_supervised();
         let longest = (Duration::from_millis(self.test.recovery_ms) / 8).max(ANNOUNCED_PAUSE);
         if backs_off { longest.min(ANNOUNCED_PAUSE * stops) } else { ANNOUNCED_PAUSE }
     }
@@ -257,11 +271,24 @@ impl Cluster {
             if ends.all.iter().any(|known| known.pid == ended.pid && known.noticed == ended.exit.noticed) {
                 continue;
             }
+            if ends.completed.contains(&ended.exit.node) || self.is_job(&ended.exit.node) {
+                continue;
+            }
             let exit = ended.exit.clone();
             let is_changing = ends.changing.contains(&exit.node);
             let end = self.examine_end(ended, is_changing, ends.is_damaged(&exit.node));
             let error = self.disk(&exit.node).and_then(|disk| disk.last_error());
+            if self.role_spec(&exit.node).stop_process == StopProcess::Main {
+                self.end_remains(&exit.node);
+            }
             match end.facts.excuse() {
+                Some(Rule::Completed) => {
+                    ends.completed.insert(exit.node);
+                    // Before the first fault, the exit needs no excuse.
+                    if self.activity.calm_before(exit.noticed).is_none() {
+                        continue;
+                    }
+                }
                 Some(Rule::Membership | Rule::Announced | Rule::Supervised) if is_changing => {
                     ends.newly_ended.extend(error.is_none().then_some(exit.node));
                 }

@@ -148,7 +148,11 @@ fn lacks_target(kind: &FaultKind, system: &dyn System, test: &RunSpec) -> bool {
         Need::Actions => !system.spec().actions.iter().any(|action| test.aims_at(action.role.as_deref())),
         _ if kind.is_invasive() => {
             system.spec().first_role.is_dependency
-                && system.spec().roles.iter().all(|role| system.spec().role(Some(&role.name)).is_dependency)
+                && system
+                    .spec()
+                    .roles
+                    .iter()
+                    .all(|role| role.is_job() || system.spec().role(Some(&role.name)).is_dependency)
         }
         _ => false,
     }

@@ -52,7 +52,7 @@ impl Target {
         random: u64,
     ) -> (Target, Vec<String>) {
         let majority = nodes.len() / 2 + 1;
-        let minority = nodes.len() - majority;
+        let minority = nodes.len().saturating_sub(majority);
         let target = match self {
             Target::Leader if leader.is_none_or(|leader| !is_eligible(leader)) => Target::One,
             Target::Minority if minority == 0 => Target::One,

@@ -121,7 +121,11 @@ async fn begin(
         watchers.warn(format!("what the proxies cost could not be measured: {error}"));
         None
     });
-    let awaited = std::sync::Mutex::new(if test.faults_at_start { Vec::new() } else { test.node_names() });
+    let awaited = std::sync::Mutex::new(if test.faults_at_start {
+        Vec::new()
+    } else {
+        [test.node_names(), test.job_names()].concat()
+    });
     let note_answer = |node: &str| crate::lock(&awaited).retain(|other| other != node);
     let mut reports = Box::pin(super::setup::slow_setup::report(watchers, &awaited));
     let cluster = tokio::select! {

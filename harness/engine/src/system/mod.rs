@@ -26,7 +26,7 @@ pub use membership::{Change, Joining, Membership};
 pub use poller::StatusPoller;
 pub use profile::Profile;
 pub use program::{Program, missing};
-pub use spec::{RoleSpec, SystemSpec};
+pub use spec::{Condition, Restart, RoleSpec, StopProcess, SystemSpec};
 
 use crate::{
     client::{

@@ -3,7 +3,11 @@
 use super::{Action, CommandRules, LogRules, Pattern, Program};
 use crate::test::{Maelstrom, Role};
 use nix::sys::signal::Signal;
-use std::collections::{BTreeMap, BTreeSet};
+use serde::Deserialize;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 #[derive(Clone, Default)]
 pub struct SystemSpec {
@@ -47,10 +51,53 @@ pub struct RoleSpec {
     pub process_names: Vec<String>,
     /// Whether the role is a program that the system only uses.
     pub is_dependency: bool,
-    /// Whether a supervisor starts a node again after each exit.
-    pub is_supervised: bool,
+    pub restart: Restart,
     /// The signal that asks a node to shut down; `None` for SIGTERM.
     pub stop_signal: Option<Signal>,
+    pub stop_process: StopProcess,
+    /// The time from that signal until SIGKILL; `None` if each fault chooses it.
+    pub stop_grace: Option<Duration>,
+    /// The roles for which the first start of a node waits.
+    pub depends_on: BTreeMap<String, Condition>,
+    /// Whether the status of a node says nothing, so that only its process and its ports show that it is ready.
+    pub lacks_health_check: bool,
+    /// The TCP ports on which such a node may be going to listen.
+    pub exposed_ports: Vec<u16>,
+}
+
+impl RoleSpec {
+    pub fn is_supervised(&self) -> bool {
+        self.restart != Restart::Never
+    }
+}
+
+/// The exits after which a supervisor starts a node again.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Restart {
+    #[default]
+    Never,
+    OnFailure,
+    Always,
+}
+
+/// The processes of a node that get its stop signal.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum StopProcess {
+    #[default]
+    All,
+    /// As in a container, the other processes are killed whenever the main one ends.
+    Main,
+}
+
+/// The stages of the first start of a node, in their order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Condition {
+    Started,
+    Ready,
+    /// A job has exited with 0.
+    Completed,
 }
 
 impl SystemSpec {
@@ -64,8 +111,12 @@ impl SystemSpec {
         name.and_then(|name| self.other_roles.get(name)).unwrap_or(&self.first_role)
     }
 
+    pub fn role_specs(&self) -> impl Iterator<Item = &RoleSpec> {
+        [&self.first_role].into_iter().chain(self.other_roles.values())
+    }
+
     /// Returns whether any role is a dependency.
     pub fn is_application(&self) -> bool {
-        self.first_role.is_dependency || self.other_roles.values().any(|role| role.is_dependency)
+        self.role_specs().any(|role| role.is_dependency)
     }
 }

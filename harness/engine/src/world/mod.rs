@@ -13,8 +13,10 @@ use crate::{crash, store::RunDir, test::Test};
 use std::path::Path;
 
 fn site(test: &Test, run: &RunDir) -> Site {
-    let node = |name: String, is_spare| SiteNode {
-        is_spare,
+    let (jobs, spares) = (test.job_names(), test.spare_names());
+    let node = |name: String| SiteNode {
+        is_spare: spares.contains(&name),
+        is_job: jobs.contains(&name),
         folder: run.node(&name),
         data: run.node_data(&name),
         trace: run.node_trace(&name),
@@ -23,9 +25,7 @@ fn site(test: &Test, run: &RunDir) -> Site {
         states: run.node_states(&name),
         name,
     };
-    let founders = test.node_names().into_iter().map(|name| node(name, false));
-    let spares = test.spare_names().into_iter().map(|name| node(name, true));
-    Site { nodes: founders.chain(spares).collect(), seed: test.seed, last_words }
+    Site { nodes: test.all_node_names().into_iter().map(node).collect(), seed: test.seed, last_words }
 }
 
 fn last_words(streams: [(&Path, u64); 2]) -> String {

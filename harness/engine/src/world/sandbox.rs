@@ -52,7 +52,7 @@ fn files(test: &Test, run: &RunDir) -> Files {
 
 fn roots(test: &Test) -> Roots {
     let layouts = test.conventions().layouts;
-    let nodes = test.node_names().into_iter().chain(test.spare_names());
+    let nodes = test.all_node_names().into_iter();
     let of_nodes = nodes.filter_map(|node| layouts.of_node(test, &node).map(|layout| (node, layout.clone())));
     Roots {
         layouts: of_nodes.chain(layouts.commands.clone().map(|layout| (COMMANDS.to_owned(), layout))).collect(),

@@ -62,7 +62,7 @@ impl RunDir {
     /// # Errors
     /// If a file cannot be deleted.
     pub fn delete_data(&self, test: &Test) -> io::Result<()> {
-        let folders = test.node_names().into_iter().chain(test.spare_names()).map(|node| self.node_data(&node));
+        let folders = test.all_node_names().into_iter().map(|node| self.node_data(&node));
         folders.filter(|folder| folder.exists()).try_for_each(fs::remove_dir_all)
     }
 

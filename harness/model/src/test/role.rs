@@ -7,11 +7,19 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Role {
     pub name: String,
-    /// The number of its nodes; `None` for the first role, which has all nodes that the others leave.
+    /// The number of its nodes; `None` for the first role, which has all nodes that the others leave. A job has 0,
+    /// because it is over before the workload.
     pub count: Option<usize>,
     /// Whether clients use its nodes.
     pub has_clients: bool,
     pub needs: Needs,
+}
+
+impl Role {
+    #[doc(hidden)]
+    pub fn is_job(&self) -> bool {
+        self.count == Some(0)
+    }
 }
 
 /// How many nodes of a role a system needs to serve.
@@ -43,20 +51,47 @@ impl Test {
         self.node_names().into_iter().take(self.nodes.saturating_sub(others)).collect()
     }
 
-    /// Returns each role with its initial nodes.
+    /// Returns each role with its initial nodes, except the jobs.
     pub fn nodes_by_role(&self) -> Vec<(&Role, Vec<String>)> {
         let (first, mut names) = (self.first_nodes().len(), self.node_names().into_iter());
-        self.roles.iter().map(|role| (role, names.by_ref().take(role.count.unwrap_or(first)).collect())).collect()
+        let roles = self.roles.iter().filter(|role| !role.is_job());
+        roles.map(|role| (role, names.by_ref().take(role.count.unwrap_or(first)).collect())).collect()
+    }
+
+    /// Returns the nodes on which the jobs run, one for each. They are not among [`Test::node_names`], so no fault, client
+    /// or checker knows them.
+    #[doc(hidden)]
+    pub fn job_names(&self) -> Vec<String> {
+        self.jobs().flat_map(|(_, nodes)| nodes).collect()
+    }
+
+    /// Returns all nodes that have a folder and an address: the initial ones, those of jobs, and the spare ones.
+    #[doc(hidden)]
+    pub fn all_node_names(&self) -> Vec<String> {
+        [self.node_names(), self.job_names(), self.spare_names()].concat()
+    }
+
+    fn jobs(&self) -> impl Iterator<Item = (&Role, Vec<String>)> {
+        let names = (self.nodes + 1..).map(|number| vec![format!("n{number}")]);
+        self.roles.iter().filter(|role| role.is_job()).zip(names)
     }
 
     /// Returns the initial nodes of a role, or `None` if there is no such role.
     pub fn nodes_of(&self, role: &str) -> Option<Vec<String>> {
-        self.nodes_by_role().into_iter().find(|(known, _)| known.name == role).map(|(_, nodes)| nodes)
+        self.nodes_by_role()
+            .into_iter()
+            .chain(self.jobs())
+            .find(|(known, _)| known.name == role)
+            .map(|(_, nodes)| nodes)
     }
 
     /// Returns the role of a node, if the system has roles. A spare node has the first one.
     pub fn role_of(&self, node: &str) -> Option<&Role> {
-        let found = self.nodes_by_role().into_iter().find(|(_, nodes)| nodes.iter().any(|name| name == node));
+        let found = self
+            .nodes_by_role()
+            .into_iter()
+            .chain(self.jobs())
+            .find(|(_, nodes)| nodes.iter().any(|name| name == node));
         found.map(|(role, _)| role).or(self.roles.first())
     }
 

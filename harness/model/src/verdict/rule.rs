@@ -26,6 +26,8 @@ pub enum Rule {
     DiskError,
     /// The role of a node has a supervisor, and a fault may have caused its failure.
     Supervised,
+    /// A node without a health check and without a port has exited with 0. It may be a job that nothing marks as one.
+    Completed,
     /// A command has failed under a fault, and only with errors that `expected` lists.
     Expected,
     /// A driver was tried again after the last checks, which may have taken its data. A control run judges it.
@@ -43,7 +45,7 @@ pub enum Rule {
 }
 
 impl Rule {
-    pub(super) const ALL: [Rule; 16] = {
+    pub(super) const ALL: [Rule; 17] = {
         use Rule::*;
         [
             Killed,
@@ -55,6 +57,7 @@ impl Rule {
             Announced,
             DiskError,
             Supervised,
+            Completed,
             Expected,
             Retried,
             Endless,
@@ -68,7 +71,7 @@ impl Rule {
     pub(super) fn allows(self, manner: Manner) -> bool {
         use Manner::{Abort, Deadlock, Exit, Hang, Panic};
         match self {
-            Rule::Killed | Rule::AskedToStop | Rule::Membership => manner == Exit,
+            Rule::Killed | Rule::AskedToStop | Rule::Membership | Rule::Completed => manner == Exit,
             Rule::OwnDisk | Rule::Announced | Rule::Supervised | Rule::Expected => matches!(manner, Exit | Panic),
             Rule::NodeStopped | Rule::DamagedFile | Rule::DiskError => matches!(manner, Exit | Panic | Abort),
             Rule::Retried => matches!(manner, Exit | Panic | Abort | Deadlock),
@@ -90,6 +93,7 @@ impl Rule {
             Rule::Announced => "after a line that `stops` lists",
             Rule::DiskError => "after an error of its disk",
             Rule::Supervised => "under a supervisor",
+            Rule::Completed => "with 0 after a fault; set `job = true` if it runs once, and `ready` if it has to stay",
             Rule::Expected => "with an expected error",
             Rule::Retried => "when it was tried again after the last checks",
             Rule::Endless => "only when it was killed after the faults",
@@ -105,7 +109,7 @@ impl Rule {
     pub(super) fn weight(self) -> Option<Weight> {
         match self {
             Rule::Membership | Rule::DamagedFile | Rule::Announced | Rule::DiskError => Some(Weight::Warning),
-            Rule::ChildCrash | Rule::FinalStop => Some(Weight::Remark),
+            Rule::Completed | Rule::ChildCrash | Rule::FinalStop => Some(Weight::Remark),
             _ => None,
         }
     }

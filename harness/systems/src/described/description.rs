@@ -1,14 +1,14 @@
 //! The file that describes a system, as data.
 
-use super::{command::CommandLine, http::Api, ready::Ready, template::Template};
+use super::{command::CommandLine, http::Api, lifecycle, ready::Ready, template::Template};
 use crate::{
     nearest::find_named,
     protocol::program::all_requests,
     span::Span,
-    system::{ActionTarget, Endings, LogRules, Pattern},
+    system::{ActionTarget, Condition, Endings, LogRules, Pattern, Restart, StopProcess},
     test::{FIRST_ROLE, Needs, RaftSettings, Role, Source},
 };
-use nix::sys::signal::Signal::{self, SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGWINCH};
+use nix::sys::signal::Signal;
 use serde::{
     Deserialize, Deserializer,
     de::{
@@ -74,7 +74,7 @@ impl Description {
         let have_others_clients = self.roles.values().any(|role| role.clients == Some(true));
         let role = |(position, (name, node)): (usize, (&str, &NodeDescription))| Role {
             name: name.to_owned(),
-            count: (position > 0).then(|| node.count.unwrap_or(1)),
+            count: (position > 0).then(|| if node.job { 0 } else { node.count.unwrap_or(1) }),
             has_clients: node.clients.unwrap_or(position == 0 && !have_others_clients),
             needs: node.needs.unwrap_or_default(),
         };
@@ -212,7 +212,7 @@ pub struct NodeDescription {
     pub leader: Option<CommandLine>,
     /// Prints the node's own copy of the data, or a hash of it.
     pub(super) digest: Option<CommandLine>,
-    #[serde(default, deserialize_with = "stop_signal")]
+    #[serde(default, deserialize_with = "lifecycle::stop_signal")]
     pub(super) stop_signal: Option<Signal>,
     /// How long a change of leader may take.
     pub fail_over: Option<Span>,
@@ -234,14 +234,17 @@ pub struct NodeDescription {
     pub(super) needs: Option<Needs>,
     #[serde(default)]
     pub(super) dependency: bool,
+    #[serde(default, deserialize_with = "lifecycle::restart")]
+    pub(super) supervised: Restart,
     #[serde(default)]
-    pub(super) supervised: bool,
-}
-
-fn stop_signal<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Signal>, D::Error> {
-    let name = format!("SIG{}", String::deserialize(deserializer)?.to_uppercase().trim_start_matches("SIG"));
-    let signals = [SIGTERM, SIGINT, SIGQUIT, SIGHUP, SIGUSR1, SIGUSR2, SIGWINCH];
-    find_named("stop signal", &name, signals, |signal| signal.as_str()).map(Some).map_err(Error::custom)
+    pub(super) job: bool,
+    #[serde(default)]
+    pub(super) depends_on: BTreeMap<String, Condition>,
+    pub(super) stop_process: Option<StopProcess>,
+    pub(super) stop_grace: Option<Span>,
+    /// The TCP ports that the image of the role declares. A node need not open them.
+    #[serde(skip)]
+    pub(super) exposed_ports: Vec<u16>,
 }
 
 impl NodeDescription {

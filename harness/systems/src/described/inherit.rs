@@ -50,6 +50,8 @@ impl NodeDescription {
             self.peers = self.peers.take().or_else(|| first.peers.clone());
             self.separator = self.separator.take().or_else(|| first.separator.clone());
             self.stop_signal = self.stop_signal.or(first.stop_signal);
+            self.stop_process = self.stop_process.or(first.stop_process);
+            self.stop_grace = self.stop_grace.or(first.stop_grace);
             self.ordinary_user = self.ordinary_user.or(first.ordinary_user);
         }
     }

@@ -53,7 +53,7 @@ impl Description {
     }
 
     /// Returns the keys of the table that describes a role.
-    fn table_of<'a>(&self, role: &'a str) -> Vec<&'a str> {
+    pub(super) fn table_of<'a>(&self, role: &'a str) -> Vec<&'a str> {
         if role == self.first_role() { vec!["node"] } else { vec!["roles", role] }
     }
 

@@ -29,6 +29,7 @@ impl Description {
     pub fn check(&self) -> Result<(), Mistake> {
         self.check_parts()?;
         self.check_roles()?;
+        self.check_lifecycles()?;
         self.check_variants()?;
         self.check_layouts()?;
         // The time to recover is twice that of a fail-over, and may be a day.
@@ -138,7 +139,7 @@ impl Description {
     }
 
     fn check_node(&self, path: &[&str], node: &NodeDescription) -> Result<(), Mistake> {
-        if node.ready == Ready::Missing {
+        if node.ready == Ready::Missing && !node.job {
             return mistake(path, "missing field `ready`");
         }
         let is_name =
@@ -168,7 +169,15 @@ impl Description {
         Ok(())
     }
 
+    /// Checks the name of a role whose nodes have to run during the workload.
     fn check_role(&self, path: &[&str], role: &str) -> Result<(), Mistake> {
+        if self.roles.get(role).is_some_and(|role| role.job) {
+            return mistake(path, format!("the role `{role}` is a job, which is over before the workload"));
+        }
+        self.check_role_name(path, role)
+    }
+
+    pub(super) fn check_role_name(&self, path: &[&str], role: &str) -> Result<(), Mistake> {
         let names: Vec<&str> = self.nodes().map(|(name, _)| name).collect();
         find_named("role", role, names, |name| name).map(drop).or_else(|sentence| mistake(path, sentence))
     }

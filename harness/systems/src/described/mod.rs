@@ -6,6 +6,7 @@ mod dump;
 mod http;
 mod inherit;
 mod layout;
+mod lifecycle;
 mod log;
 mod mistake;
 mod no_effect;

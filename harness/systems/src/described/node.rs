@@ -177,7 +177,7 @@ impl Node {
     async fn check_ready(&self) -> io::Result<()> {
         let host = self.control.ip();
         match &self.description.ready {
-            Ready::Missing => Ok(()),
+            Ready::Missing | Ready::Running => Ok(()),
             Ready::Tcp(port) => TcpStream::connect((host, *port)).await.map(drop),
             Ready::Http(port, path) => http::get((host, *port).into(), path, false).await.map(drop),
             Ready::Log(text) if self.log.contains(text)? => Ok(()),

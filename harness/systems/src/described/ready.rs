@@ -10,6 +10,8 @@ pub enum Ready {
     /// The file does not say it. That is a mistake, unless the node inherits it or has no server.
     #[default]
     Missing,
+    /// `running`: the main process runs. The cluster also demands the ports of the first start.
+    Running,
     /// `tcp:8000`: the node accepts connections on this port.
     Tcp(u16),
     /// `http:8000/health`: a request for this path succeeds.
@@ -35,11 +37,12 @@ impl TryFrom<Either<CommandLine, String>> for Ready {
                 port.parse().ok().map(|port| Ready::Http(port, format!("/{path}")))
             }
             Some(("log", text)) if !text.is_empty() => Some(Ready::Log(text.to_owned())),
+            None if text == "running" => Some(Ready::Running),
             _ => None,
         };
         ready.ok_or_else(|| {
             format!(
-                "`{text}` does not say when a node is ready; write tcp:PORT, http:PORT/PATH, log:TEXT, or a command as a list of words"
+                "`{text}` does not say when a node is ready; write tcp:PORT, http:PORT/PATH, log:TEXT, running, or a command as a list of words"
             )
         })
     }
@@ -50,6 +53,7 @@ impl fmt::Display for Ready {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Ready::Missing => f.write_str("missing"),
+            Ready::Running => f.write_str("running"),
             Ready::Tcp(port) => write!(f, "tcp:{port}"),
             Ready::Http(port, path) => write!(f, "http:{port}{path}"),
             Ready::Log(text) => write!(f, "log:{text}"),
@@ -66,7 +70,7 @@ mod tests {
     #[test]
     fn each_way_is_written_as_one_text_or_as_a_command() {
         let ready = |written: Value| serde_json::from_value::<Ready>(written).map(|ready| ready.to_string());
-        for text in ["tcp:8000", "http:80/a/b", "log:listening on: "] {
+        for text in ["running", "tcp:8000", "http:80/a/b", "log:listening on: "] {
             assert_eq!(ready(json!(text)).expect("a way"), text);
         }
         assert_eq!(ready(json!("http:80")).expect("a way"), "http:80/");

@@ -1,6 +1,9 @@
 //! The facts that follow from a description.
 
-use super::description::{Description, NodeDescription};
+use super::{
+    description::{Description, NodeDescription},
+    ready::Ready,
+};
 use crate::{
     span::Span,
     system::{Action, CommandRules, RoleSpec, SystemSpec},
@@ -15,8 +18,8 @@ pub(super) fn of(name: String, description: &Description) -> SystemSpec {
     SystemSpec {
         program_names: program_names(description),
         roles: if are_nodes_alike { Vec::new() } else { description.all_roles() },
-        first_role: role(node),
-        other_roles: roles.iter().map(|(name, node)| (name.clone(), role(node))).collect(),
+        first_role: role(description, node),
+        other_roles: roles.iter().map(|(name, node)| (name.clone(), role(description, node))).collect(),
         actions: actions
             .map(|(name, it)| Action { name: name.clone(), target: it.target, role: it.role.clone() })
             .collect(),
@@ -35,12 +38,17 @@ pub(super) fn of(name: String, description: &Description) -> SystemSpec {
     }
 }
 
-fn role(node: &NodeDescription) -> RoleSpec {
+fn role(description: &Description, node: &NodeDescription) -> RoleSpec {
     RoleSpec {
         process_names: node.processes.keys().cloned().collect(),
-        is_dependency: node.dependency,
-        is_supervised: node.supervised,
+        is_dependency: node.dependency && !node.job,
+        restart: node.supervised,
         stop_signal: node.stop_signal,
+        stop_process: node.stop_process.unwrap_or_default(),
+        stop_grace: node.stop_grace.map(|Span(time)| time),
+        depends_on: description.start_conditions(node),
+        lacks_health_check: node.ready == Ready::Running,
+        exposed_ports: node.exposed_ports.clone(),
     }
 }
 
@@ -52,8 +60,10 @@ fn program_names(description: &Description) -> BTreeSet<String> {
 
 fn starts_unaided(description: &Description) -> bool {
     let Description { cluster, has_server, .. } = description;
-    let is_plain =
-        |(_, node): (_, &NodeDescription)| node.setup.is_none() && node.first_command.is_none() && !node.dependency;
+    let is_plain = |(_, node): (_, &NodeDescription)| {
+        let needs_wait = node.dependency || node.job || !node.depends_on.is_empty() || node.ready == Ready::Running;
+        node.setup.is_none() && node.first_command.is_none() && !needs_wait
+    };
     let has_setup = cluster.setup.is_some() || cluster.setup_complete == Some(true);
     *has_server && !has_setup && description.nodes().all(is_plain)
 }

@@ -61,7 +61,9 @@ impl Template {
             let inside = &text[start + 1..];
             let mut length = inside.bytes().take_while(u8::is_ascii_lowercase).count();
             let name = inside[length..].strip_prefix(':').filter(|_| WITH_NAME.contains(&&inside[..length]));
-            let name = name.map_or(0, |name| name.bytes().take_while(|it| is_in_name(*it)).count());
+            let is_role = ["hosts", "peers"].contains(&&inside[..length]);
+            let is_allowed = |character: &u8| is_in_name(*character) || is_role && *character == b'.';
+            let name = name.map_or(0, |name| name.bytes().take_while(is_allowed).count());
             length += if name > 0 { 1 + name } else { 0 };
             let whole = known.iter().find(|name| inside.strip_prefix(**name).is_some_and(|rest| rest.starts_with('}')));
             length = whole.map_or(length, |name| name.len());
@@ -118,7 +120,7 @@ impl Template {
     }
 }
 
-/// Returns whether a character can be in the name of a role or of a variant's value, as in a bare key of TOML.
+/// Returns whether a character can be in a bare key of TOML. The name of a role may also have dots.
 pub(super) fn is_in_name(character: u8) -> bool {
     character.is_ascii_alphanumeric() || b"_-".contains(&character)
 }

@@ -37,7 +37,7 @@ pub async fn advice(
             "note     role {role}: if you only use {program}, set `dependency = true`, so that a search tests your code"
         ));
     }
-    if servers.is_empty() || own.iter().all(|role| system.spec().role(Some(role)).is_supervised) {
+    if servers.is_empty() || own.iter().all(|role| system.spec().role(Some(role)).is_supervised()) {
         return lines;
     }
     let faults = outage(&servers, test);
@@ -47,7 +47,7 @@ pub async fn advice(
     let mut exits = ended.map(|(results, run)| Evidence::read(&run, &results).ends).unwrap_or_default();
     exits.retain(|end| end.command.is_none() && matches!(end.facts.manner, Manner::Exit | Manner::Panic));
     let has_exited = |role: &&str| exits.iter().flat_map(|end| &end.node).any(|node| test.role_name(node) == *role);
-    for role in own.into_iter().filter(|role| has_exited(role) && !system.spec().role(Some(role)).is_supervised) {
+    for role in own.into_iter().filter(|role| has_exited(role) && !system.spec().role(Some(role)).is_supervised()) {
         let servers = servers.join(" and ");
         lines.push(format!(
             "note     role {role}: it exits without {servers}; if a supervisor restarts it, set `supervised = true`"

@@ -125,8 +125,8 @@ impl ProcessWorld {
         are_observed: bool,
         site: &Site,
     ) -> Result<ProcessWorld, WorldError> {
-        let names =
-            |is_spare| site.nodes.iter().filter(move |node| node.is_spare == is_spare).map(|node| node.name.clone());
+        let lasting = || site.nodes.iter().filter(|node| !node.is_job);
+        let names = |is_spare| lasting().filter(move |node| node.is_spare == is_spare).map(|node| node.name.clone());
         let [nodes, spares] = [false, true].map(|is_spare| Vec::from_iter(names(is_spare)));
         let peers = |of: &str, among: &[String]| {
             let others = among.iter().filter(|name| *name != of);
@@ -387,6 +387,21 @@ impl World for ProcessWorld {
             let member = self.member(node);
             let is_alive = self.ask_to_end(member, signal);
             self.await_end(member, limit).await.filter(|_| is_alive)
+        })
+    }
+
+    fn end_main_by<'a>(&'a self, node: &'a str, signal: Signal, limit: Duration) -> BoxFuture<'a, Option<Ended>> {
+        Box::pin(async move {
+            let member = self.member(node);
+            let pid = member.main.pid();
+            member.terminations.fetch_add(1, Relaxed);
+            member.main.ask_to_end(signal);
+            // The main process may wait for others that are paused.
+            forked::signal(&self.pids(node), Signal::SIGCONT);
+            if let Some(pid) = pid {
+                member.main.await_own_end(pid, limit).await;
+            }
+            self.await_end(member, Duration::ZERO).await.filter(|_| pid.is_some())
         })
     }
 

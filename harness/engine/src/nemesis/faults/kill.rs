@@ -4,6 +4,8 @@
 use super::*;
 use crate::{
     disk::NodeDisk,
+    system::StopProcess,
+    test::MAIN_PROCESS,
     world::{Ended, ProcessState, WorldError},
 };
 use std::os::unix::process::ExitStatusExt;
@@ -62,7 +64,11 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     nodes.iter().for_each(|node| context.reservations.take(node, Reservation::Killed));
     let process = planned.parameters.name(PROCESS.name);
     process.inspect(|process| fault.summary += &format!(" ({process})"));
-    let kill = |node| process.map_or_else(|| cluster.kill(node), |process| cluster.kill_process(node, process));
+    let kill = |node| match process {
+        Some(MAIN_PROCESS) if cluster.role_spec(node).stop_process == StopProcess::Main => cluster.kill(node),
+        Some(process) => cluster.kill_process(node, process),
+        None => cluster.kill(node),
+    };
     // That failure comes as soon as the node is dead, and removes what only a kill would leave.
     let unpowered = Vec::from_iter(nodes.iter().filter(|node| cluster.disk(node).is_some_and(NodeDisk::is_power_due)));
     notes.extend(unpowered.iter().map(|node| format!("{node} lost its power, too, so its kill does not count")));
@@ -143,6 +149,9 @@ pub(super) async fn bring_back(context: &NemesisContext<'_>, node: &str) -> Retu
         return Return::Failed(error.to_string());
     }
     loop {
+        if cluster.has_completed(node) {
+            return Return::Held(format!("{node} has exited with 0"));
+        }
         // A program may take a moment to end after an error of its disk.
         if !is_started && cluster.state(node) == ProcessState::Dead {
             if let Err(error) = cluster.restart(node) {
@@ -158,6 +167,7 @@ pub(super) async fn bring_back(context: &NemesisContext<'_>, node: &str) -> Retu
             return Return::Held(format!("{node} was hit by another fault before it answered"));
         }
         match answer {
+            Ok(_) if is_started => return Return::Held(format!("{node} has exited with 0")),
             Err(error @ WorldError::Ended { .. }) if is_started => return Return::Failed(error.to_string()),
             Err(mut error) if cluster.now() - start >= cluster.restart_limit() => {
                 if let WorldError::NotAnswering { limit, .. } | WorldError::NotReady { limit, .. } = &mut error {

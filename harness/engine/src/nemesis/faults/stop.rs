@@ -1,8 +1,9 @@
-//! Orderly stops, as a service manager makes them: all processes of a node get a signal, and SIGKILL after a grace period. Unlike
-//! a kill, this runs the node's code for a shutdown. The evidence is the wait status, and the ID of the new process.
+//! Orderly stops, as a service manager makes them: all processes of a node or only its main one get a signal, and
+//! SIGKILL after a grace period. Unlike a kill, this runs the node's code for a shutdown.
+//! The evidence is the wait status, and the ID of the new process.
 
 use super::{kill::bring_all_back, *};
-use crate::world::Ended;
+use crate::{span::Span, system::StopProcess, world::Ended};
 use nix::sys::signal::Signal;
 
 /// The name of a count in the evidence.
@@ -10,17 +11,20 @@ const IN_TIME: &str = "ended_in_time";
 
 const GRACE: Parameter = Parameter {
     name: "grace",
-    summary: "the time from the signal until SIGKILL",
+    summary: "the time from the signal until SIGKILL, unless the role has `stop_grace`",
     allowed: Domain::Time(NOTICEABLE, Duration::from_secs(3600)),
     // Docker waits for 10 s.
     drawn: Domain::Time(Duration::from_secs(10), Duration::from_secs(1)),
 };
 
+const SIGNALLED: Parameter =
+    Parameter { summary: "`main`, to signal only the main process, as in a container", ..PROCESS };
+
 pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
     name: "stop",
     summary: "ask nodes to shut down, kill those that take too long, and start them again",
     needs: Need::Processes,
-    parameters: &[GRACE],
+    parameters: &[GRACE, SIGNALLED],
     aims: Aims::Nodes(&[Leader, Leader, One, One, Minority, Majority, All]),
     processes: Processes::Killed,
     purposes: &[(Any, 2.0), (Removal, 1.0), (Restart, 1.0)],
@@ -42,7 +46,13 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     context.begin(fault, "under way");
 
     let grace = planned.parameters.time(GRACE.name);
-    let ends = join_all(nodes.iter().map(|node| shut_down(context, node, grace))).await;
+    let process = planned.parameters.name(SIGNALLED.name).map(|_| StopProcess::Main);
+    for node in &nodes {
+        if let Some(own) = context.cluster.role_spec(node).stop_grace {
+            notes.push(format!("{node} had its `stop_grace` of {}", Span(own)));
+        }
+    }
+    let ends = join_all(nodes.iter().map(|node| shut_down(context, node, process, grace))).await;
     let ends = Vec::from_iter(ends.into_iter().flatten());
     notes.extend(ends.iter().filter_map(remark));
     let stopped = ends.iter().filter(|ended| !ended.is_killed).count();
@@ -56,13 +66,21 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     notes.iter().for_each(|note| fault.evidence.note += &format!("; {note}"));
 }
 
-/// Returns `None` if the node was not alive.
-pub(super) async fn shut_down(context: &NemesisContext<'_>, node: &str, grace: Duration) -> Option<Ended> {
+/// Returns `None` if the node was not alive. Without `process`, its role says which processes get the signal.
+pub(super) async fn shut_down(
+    context: &NemesisContext<'_>,
+    node: &str,
+    process: Option<StopProcess>,
+    grace: Duration,
+) -> Option<Ended> {
     let cluster = context.cluster;
-    let role = cluster.test().role_of(node).map(|role| role.name.as_str());
+    let role = cluster.role_spec(node);
+    let (signal, grace) = (role.stop_signal.unwrap_or(Signal::SIGTERM), role.stop_grace.unwrap_or(grace));
     let start = cluster.now();
-    let ended =
-        cluster.end_by(node, cluster.system().spec().role(role).stop_signal.unwrap_or(Signal::SIGTERM), grace).await;
+    let ended = match process.unwrap_or(role.stop_process) {
+        StopProcess::All => cluster.end_by(node, signal, grace).await,
+        StopProcess::Main => cluster.end_main_by(node, signal, grace).await,
+    };
     ended.inspect(|ended| cluster.note_hidden_crash(ended, start))
 }
 

@@ -78,7 +78,8 @@ async fn upgrade(
     // Databases hand over their role and complete their files first.
     let test = context.cluster.test();
     let limit = test.fail_over().max(Duration::from_millis(test.recovery_ms));
-    match stop::shut_down(context, node, limit).await {
+    let limit = context.cluster.role_spec(node).stop_grace.unwrap_or(limit);
+    match stop::shut_down(context, node, None, limit).await {
         Some(ended) if ended.is_killed => {
             notes.push(format!("{node} was killed because it did not terminate within {limit:?}"))
         }

@@ -111,8 +111,8 @@ impl NemesisContext<'_> {
         let cluster = self.cluster;
         let leader = if shape.wants_leader() { cluster.leader().await } else { None };
         let leader = leader.map(|(node, _)| node);
-        let nodes = role::candidates(planned, cluster.system(), cluster.test());
-        if nodes.len() == 1 {
+        let nodes = self.without_completed(role::candidates(planned, cluster.system(), cluster.test()));
+        if nodes.len() <= 1 {
             // A role with a single node has links only to other roles.
             return named(None, cluster.nodes(), &PlannedFault { nodes, ..planned.clone() }, fault);
         }

@@ -266,7 +266,7 @@ impl<'a> NemesisContext<'a> {
                 }
                 (chosen.name(), nodes)
             }
-            _ => (NAMED, planned.nodes.clone()),
+            _ => (NAMED, self.without_completed(planned.nodes.clone())),
         };
         let names = if nodes.is_empty() { "no node".to_owned() } else { nodes.join(" ") };
         fault.target = target.to_owned();
@@ -275,14 +275,22 @@ impl<'a> NemesisContext<'a> {
         nodes
     }
 
-    /// Returns the nodes among which a target is chosen. A minority or a majority is one of a single role.
+    /// Returns the nodes among which a target is chosen. A minority or a majority is one of the first role, unless that has a
+    /// single node: each member of a cluster may have a role of its own.
     fn candidates(&self, target: Target, planned: &PlannedFault) -> Vec<String> {
         let test = self.cluster.test();
-        let mut nodes = role::candidates(planned, self.cluster.system(), test);
+        let mut nodes = self.without_completed(role::candidates(planned, self.cluster.system(), test));
         if matches!(target, Target::Minority | Target::Majority) && planned.parameters.name(ROLE.name).is_none() {
             let first = nodes.first().and_then(|node| test.role_of(node));
-            nodes.retain(|node| test.role_of(node) == first);
+            if nodes.iter().filter(|node| test.role_of(node) == first).count() > 1 {
+                nodes.retain(|node| test.role_of(node) == first);
+            }
         }
+        nodes
+    }
+
+    pub(super) fn without_completed(&self, mut nodes: Vec<String>) -> Vec<String> {
+        nodes.retain(|node| !self.cluster.has_completed(node));
         nodes
     }
 

@@ -64,6 +64,9 @@ pub(super) fn narrow(faults: &mut [PlannedFault], test: &Test) {
 /// # Errors
 /// If the test has no such role.
 pub fn nodes_of_role(role: &str, test: &Test) -> Result<Vec<String>, String> {
+    if test.roles.iter().any(|known| known.name == role && known.is_job()) {
+        return Err(format!("the role `{role}` is a job, which is over before the first fault"));
+    }
     test.nodes_of(role).ok_or_else(|| match test.roles.is_empty() {
         true => format!("{} has no roles", test.system),
         false => format!("no role is named `{role}`{}", nearest(role, test.roles.iter().map(|it| it.name.as_str()))),
@@ -105,6 +108,9 @@ pub(crate) fn unknown_name(fault: &PlannedFault, system: &dyn System, test: &Tes
         return unknown("no action is named", fault.parameters.name(ACTION.name)?, known);
     }
     let process = fault.parameters.name(PROCESS.name)?;
+    if process != MAIN_PROCESS && !fault.kind.parameters.contains(&PROCESS) {
+        return Some(format!("the `process` of a {} can only be `{MAIN_PROCESS}`", fault.kind.name));
+    }
     if fault.nodes.is_empty() {
         let known = of_role(fault, test).iter().flat_map(|node| processes(node, system, test)).collect();
         return unknown("no process is named", process, known);

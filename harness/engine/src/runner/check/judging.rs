@@ -150,7 +150,7 @@ fn check_record(facts: &Facts, record: &Record, safety: CheckResult) -> BTreeMap
 
 /// Runs the checks of what programs have reported themselves. They do not depend on the record.
 fn check_programs(facts: &Facts, record: &Record, evidence: &mut Evidence) -> BTreeMap<String, Judged> {
-    let nodes = [&record.nodes[..], &record.spares].concat();
+    let nodes = facts.sources.test.all_node_names();
     let has_gate = facts.sources.test.requires_assertions;
     let logs = logs::judge(&facts.log_rules, &facts.sources.run, &nodes, evidence).map(|judged| {
         let reason = "the machine has no server, and the output of commands is not searched";
