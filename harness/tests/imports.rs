@@ -44,7 +44,7 @@ const SEARCH: &[(&str, &str)] =
     &[("series", ""), ("shrink", "series"), ("control", "shrink"), ("search", "series shrink")];
 
 /// The modules of the machine that import nothing but each other, and that all others may use.
-const MACHINE_HELPERS: &str = "copy future history launch lock machine mounts output output_times own_failure pattern power program seed threads view warnings";
+const MACHINE_HELPERS: &str = "copy future history launch lock machine mounts output output_times own_failure pattern power program seed threads users view warnings";
 
 /// The other modules of the machine, each with those that it may import.
 const MACHINE: &[(&str, &str)] = &[("clock", ""), ("disk", ""), ("net", ""), ("world", "clock disk net")];

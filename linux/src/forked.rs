@@ -1,6 +1,7 @@
 //! A copy of this process that runs one function, and messages between the two.
 
 use nix::{
+    errno::Errno,
     libc,
     sys::{
         resource::{Resource, getrlimit},
@@ -11,6 +12,7 @@ use nix::{
 };
 use std::{
     io::{self, Read, Write},
+    mem,
     os::{fd::RawFd, unix::net::UnixStream},
 };
 
@@ -42,6 +44,14 @@ impl Forked {
             work();
             libc::_exit(0)
         }
+    }
+
+    /// Waits until the process ends by itself.
+    #[doc(hidden)]
+    pub fn wait(self) {
+        while waitpid(self.0, None) == Err(Errno::EINTR) {}
+        // Its ID is free for another process, which must not be killed.
+        mem::forget(self);
     }
 
     pub fn pid(&self) -> u32 {

@@ -15,4 +15,6 @@ pub mod pidfd;
 pub mod process;
 pub mod seccomp;
 pub mod tracee;
+#[doc(hidden)]
+pub mod users;
 pub mod vdso;

@@ -23,8 +23,18 @@ pub enum Event {
 impl Tracee {
     /// Returns a thread that has ended, or waits for its tracer: this one, or any.
     pub fn next(wanted: Option<Tracee>) -> Option<(Tracee, Event)> {
+        Tracee::report(wanted, libc::WNOHANG)
+    }
+
+    /// Waits for the next event of any thread. Returns `None` if none is traced. All signals must be blocked.
+    #[doc(hidden)]
+    pub fn wait() -> Option<(Tracee, Event)> {
+        Tracee::report(None, 0)
+    }
+
+    fn report(wanted: Option<Tracee>, flags: i32) -> Option<(Tracee, Event)> {
         // A report that is not taken stays in `/proc`, where the harness tells a pause from other stops.
-        let flags = libc::WEXITED | libc::WNOHANG | libc::WNOWAIT | libc::__WALL;
+        let flags = flags | libc::WEXITED | libc::WNOWAIT | libc::__WALL;
         let (kind, wanted) = wanted.map_or((libc::P_ALL, 0), |Tracee(id)| (libc::P_PID, id));
         // SAFETY: the structure consists of integers, and the kernel fills it with a report on a child or with zeros.
         let (id, code, status) = unsafe {
@@ -51,6 +61,32 @@ impl Tracee {
             _ => Event::Signal(0),
         };
         Some((Tracee(id.cast_unsigned()), event))
+    }
+
+    /// Returns whether [`Event::Ended`] is still to come.
+    #[doc(hidden)]
+    pub fn is_traced(self) -> bool {
+        let flags = libc::WEXITED | libc::WNOHANG | libc::WNOWAIT | libc::__WALL;
+        // SAFETY: the structure consists of integers, and the kernel fills it.
+        unsafe { libc::waitid(libc::P_PID, self.0, &mut mem::zeroed(), flags) == 0 }
+    }
+
+    /// Returns whether the thread has stopped because it has started a thread or a process. That event has the signal 0.
+    #[doc(hidden)]
+    pub fn has_cloned(self) -> bool {
+        // SAFETY: the structure consists of integers.
+        let mut report: libc::siginfo_t = unsafe { mem::zeroed() };
+        let starts = [libc::PTRACE_EVENT_CLONE, libc::PTRACE_EVENT_FORK, libc::PTRACE_EVENT_VFORK];
+        self.request(libc::PTRACE_GETSIGINFO, 0, &raw mut report as i64).is_ok()
+            && starts.contains(&(report.si_code >> 8))
+    }
+
+    /// Returns the new thread if this one has cloned, and this one with its former ID after [`Event::Executed`].
+    #[doc(hidden)]
+    pub fn named_in_event(self) -> nix::Result<Tracee> {
+        let mut id = 0_u64;
+        self.request(libc::PTRACE_GETEVENTMSG, 0, &raw mut id as i64)?;
+        Ok(Tracee(id as u32))
     }
 
     /// Attaches to a process and to all that it starts.
@@ -113,7 +149,7 @@ impl Tracee {
     }
 
     fn request(self, request: impl Into<i64>, address: i64, data: i64) -> nix::Result<()> {
-        // SAFETY: only `transfer` and `read` let the kernel write to this process, and they pass room for it.
+        // SAFETY: each caller that lets the kernel write to this process passes room for it.
         Errno::result(unsafe { libc::syscall(libc::SYS_ptrace, request.into(), i64::from(self.0), address, data) })
             .map(drop)
     }

@@ -27,6 +27,7 @@ pub mod pattern;
 mod power;
 pub mod program;
 pub mod threads;
+mod users;
 pub mod view;
 #[doc(hidden)]
 pub mod warnings;

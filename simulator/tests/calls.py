@@ -586,6 +586,39 @@ def files():
         print([os.close(end) for end in ends])
 
 
+def io_signals() -> None:
+    def arrives(seconds: float = LONG) -> bool:
+        return signal.sigtimedwait([signal.SIGIO], seconds) is not None
+
+    signal.signal(signal.SIGIO, lambda *_: print("handled"))
+    signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGIO])
+    if os.getpgrp() != os.getpid():
+        os.setpgid(0, 0)
+    pairs = [[end.detach() for end in pair] for pair in [socket.socketpair(), connected()]]
+    for reader, writer in [*pairs, os.pipe()]:
+        fcntl.ioctl(reader, termios.FIOASYNC, struct.pack("i", 1))
+        for owner in [-os.getpid(), os.getpid()]:
+            fcntl.fcntl(reader, fcntl.F_SETOWN, owner)
+            print(libc.fcntl(reader, fcntl.F_GETOWN) == owner, fcntl.fcntl(reader, fcntl.F_GETFL) & os.O_ASYNC)
+            began = time.monotonic()
+            soon(os.write, writer, b"a")
+            print(arrives(), time.monotonic() - began < LONG, os.read(reader, 9), arrives(0))
+        fcntl.fcntl(reader, fcntl.F_SETFL, 0)
+        print(os.write(writer, b"b"), arrives(0.02), os.read(reader, 9))
+        fcntl.fcntl(reader, fcntl.F_SETFL, os.O_ASYNC)
+        # The end of a stream runs the handler, as in the master process of nginx.
+        closer = soon(os.close, writer)
+        show(call, "rt_sigsuspend", bytes(8), 8)
+        closer.join()
+        os.close(reader)
+        arrives(0)
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        fcntl.fcntl(listener, fcntl.F_SETOWN, os.getpid())
+        fcntl.fcntl(listener, fcntl.F_SETFL, os.O_ASYNC)
+        with socket.create_connection(listener.getsockname()):
+            print(arrives(), fcntl.fcntl(listener.accept()[0], fcntl.F_GETFL) & os.O_ASYNC)
+
+
 with tempfile.TemporaryDirectory() as folder:
     os.chdir(folder)
     globals()[sys.argv[1]]()

@@ -85,7 +85,18 @@ macro_rules! families {
 
 mod calls_have_the_results_of_the_real_kernel {
     families!(listeners streams resets datagrams readiness futexes timers signals processes locks deadlocks);
-    families!(copies files listings pipes requests attributes);
+    families!(copies files listings pipes requests attributes io_signals);
+}
+
+#[test]
+fn root_with_a_single_id_can_become_other_users() {
+    if !can_simulate() {
+        return;
+    }
+    let probe = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/users.py");
+    let words = ["--map-root-user", env!("CARGO_BIN_EXE_simulator"), "1", PYTHON, probe];
+    let [first, again] = [(); 2].map(|()| Command::new("unshare").args(words).output().expect("unshare is installed"));
+    assert!(first.stdout == b"passed\n" && first == again, "{first:?} {again:?}");
 }
 
 #[test]

@@ -7,6 +7,7 @@ use super::{
     tracee::{Event, Tracee},
     vdso::{Parameters, Vdso},
 };
+use crate::users;
 use nix::{errno::Errno, sys::signal::kill, unistd::Pid};
 use std::io;
 
@@ -19,6 +20,8 @@ pub(super) struct Readers<'a> {
     threads: Vec<Reader>,
     /// The position of the thread whose event comes first.
     turn: usize,
+    /// A thread has only one tracer, so this one also emulates its user.
+    users: users::Threads,
 }
 
 struct Reader {
@@ -31,7 +34,13 @@ struct Reader {
 
 impl Readers<'_> {
     pub fn new(vdso: &Vdso) -> Readers<'_> {
-        Readers { vdso, times: Times::RIGHT, threads: Vec::with_capacity(THREADS_MAX), turn: 0 }
+        Readers {
+            vdso,
+            times: Times::RIGHT,
+            threads: Vec::with_capacity(THREADS_MAX),
+            turn: 0,
+            users: users::Threads::new(),
+        }
     }
 
     /// Makes a process read the clock until it executes another program.
@@ -70,6 +79,7 @@ impl Readers<'_> {
 
     /// Lets a thread go on after an event. Fails if the thread was killed meanwhile.
     pub fn attend(&mut self, thread: Tracee, event: Event) -> nix::Result<()> {
+        let awaits_result = self.users.attend(thread, event);
         if event == Event::Ended {
             self.threads.retain(|reader| reader.thread != thread);
             return Ok(());
@@ -88,7 +98,11 @@ impl Readers<'_> {
             Event::AfterCall => reader.deadline.take().map_or(Ok(()), |deadline| deadline.end(thread, &self.times))?,
             _ => {}
         }
-        if reader.deadline.is_some() { thread.resume_until_after_call() } else { thread.resume(signal) }
+        if awaits_result || reader.deadline.is_some() {
+            thread.resume_until_after_call()
+        } else {
+            thread.resume(signal)
+        }
     }
 
     fn add(&mut self, thread: Tracee, is_followed: bool) -> io::Result<()> {

@@ -3,7 +3,10 @@
 use super::{argument::registers, interface};
 use crate::{
     kernel::{Descriptor, Kernel, Kind, Reply, Stop},
-    linux::Pointer,
+    linux::{
+        Pointer,
+        descriptor::{F_SETOWN_EX, F_SETSIG, FIOSETOWN, SIOCSPGRP},
+    },
 };
 use nix::{errno::Errno, libc::*};
 
@@ -60,12 +63,14 @@ impl Kernel {
             F_DUPFD | F_DUPFD_CLOEXEC => self.sys_dup2(descriptor, argument as u32),
             F_SETLKW => self.lock_range(descriptor, Pointer::new(argument)),
             F_OFD_SETLKW => self.retry(registers![descriptor, F_OFD_SETLK, argument], EAGAIN),
-            F_SETLEASE | F_NOTIFY => Err(Stop::Unsupported("with F_SETLEASE or F_NOTIFY")),
-            F_SETFL if argument as i32 & O_ASYNC != 0 => Err(Stop::Unsupported("with O_ASYNC")),
+            F_SETLEASE => Err(Stop::Unsupported("to get a signal when another process opens a file (F_SETLEASE)")),
+            F_NOTIFY => Err(Stop::Unsupported("to get a signal when a directory changes (F_NOTIFY)")),
+            F_SETOWN | F_SETOWN_EX | F_SETSIG => self.configure_signal_io(descriptor),
             // Before Linux 6.6, files in memory refuse O_DIRECT. It has no effect on them.
             F_SETFL if argument as i32 & O_DIRECT != 0 && matches!(self.find(descriptor)?, (_, Kind::Private(_))) => {
                 self.execute(SYS_fcntl, registers![descriptor, F_SETFL, argument as i32 & !O_DIRECT])
             }
+            F_SETFL if argument as i32 & O_ASYNC != 0 => self.configure_signal_io(descriptor),
             F_SETPIPE_SZ => self.pass(),
             _ => Err(Stop::Pass),
         }
@@ -75,7 +80,7 @@ impl Kernel {
         let count = match (u64::from(request), self.find(descriptor)?.1) {
             (FIONREAD, Kind::Socket(socket)) => self.network().socket(socket).unread(),
             (TIOCOUTQ, Kind::Socket(socket)) => self.network().socket(socket).unacknowledged(),
-            (FIOASYNC, _) => return Err(Stop::Unsupported("with FIOASYNC")),
+            (FIOASYNC | FIOSETOWN | SIOCSPGRP, _) => return self.configure_signal_io(descriptor),
             // The C library asks through a Unix socket.
             (request, Kind::Socket(_) | Kind::Stream) if interface::REQUESTS.contains(&request) => {
                 return self.control_interface(request, argument.cast());

@@ -48,6 +48,7 @@ mod proc;
 mod process;
 mod ring;
 mod signal;
+mod signal_io;
 mod socket;
 mod status;
 mod stream;
@@ -58,6 +59,7 @@ mod timeout;
 mod timer;
 mod transfer;
 mod used;
+mod user;
 mod version;
 
 pub use aio::Aio;
@@ -68,6 +70,7 @@ pub use futex::Waiter;
 pub use limit::Limits;
 pub use ring::Rings;
 pub use signal::Dispositions;
+pub use signal_io::SignalIo;
 pub use sync::PendingSync;
 pub use table::{name, unseen};
 pub use timer::{TimerId, Timers};
@@ -81,13 +84,14 @@ fn error<T>(code: i32) -> Reply<T> {
     Err(Stop::Error(Errno::from_raw(code)))
 }
 
-/// Returns the handler of a call that only changes the private memory of its process.
-pub fn of_private_memory(number: i64, arguments: [u64; 6]) -> Option<fn(&mut Kernel) -> Reply> {
+/// Returns the handler of a call that leaves no trace: it only changes the private memory of its process, or reads an ID.
+pub fn of_traceless(number: i64, arguments: [u64; 6]) -> Option<fn(&mut Kernel) -> Reply> {
     match number {
         SYS_mmap if arguments[3] & MAP_SHARED as u64 == 0 => Some(|kernel| Kernel::map_privately.handle(kernel)),
         SYS_mprotect => Some(|kernel| Kernel::sys_mprotect.handle(kernel)),
         SYS_mremap => Some(|kernel| Kernel::sys_mremap.handle(kernel)),
         SYS_madvise => Some(|kernel| Kernel::sys_madvise.handle(kernel)),
+        SYS_getuid | SYS_geteuid | SYS_getgid | SYS_getegid => Some(Kernel::sys_getuid),
         _ => None,
     }
 }
@@ -98,7 +102,10 @@ impl Kernel {
         match self.call.question {
             Question::Open { .. } => Err(Stop::Park),
             Question::Decided(result) => result.map_err(Stop::Error),
-            Question::NotAsked | Question::Answered(_) => self.dispatch(),
+            Question::NotAsked | Question::Answered(_) => {
+                let reply = self.dispatch();
+                self.correct_ids(reply)
+            }
         }
     }
 

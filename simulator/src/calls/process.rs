@@ -44,6 +44,9 @@ impl Kernel {
         self.perform()?;
         // Without flags, setns(2) enters a namespace of any kind.
         self.process().may_have_own_users |= flags.is_empty() || flags.contains(CloneFlags::CLONE_NEWUSER);
+        if flags.contains(CloneFlags::CLONE_NEWUSER) {
+            self.thread().credentials = None;
+        }
         self.thread().host = self.find_host()?;
         Ok(0)
     }

@@ -15,7 +15,7 @@ use std::{fs, mem};
 /// The `sigset_t` of the kernel. Bit 0 stands for signal 1.
 pub type SignalSet = u64;
 
-const fn bit(signal: i32) -> SignalSet {
+pub(super) const fn bit(signal: i32) -> SignalSet {
     1 << (signal - 1)
 }
 

@@ -16,7 +16,7 @@ macro_rules! calls {
 /// These calls never wait, and tell nothing about the real machine. They cause no stop.
 const UNSEEN: Calls = calls!(
     SYS_munmap SYS_brk SYS_rt_sigaction SYS_rt_sigprocmask SYS_rt_sigreturn SYS_sigaltstack
-    SYS_getpid SYS_gettid SYS_getuid SYS_geteuid SYS_getgid SYS_getegid SYS_lseek SYS_arch_prctl
+    SYS_getpid SYS_gettid SYS_lseek SYS_arch_prctl
     SYS_set_robust_list SYS_set_tid_address SYS_getpgid SYS_fadvise64
 );
 
@@ -56,10 +56,10 @@ const MISSING: Calls = calls!(
     SYS_request_key SYS_keyctl SYS_fanotify_init SYS_name_to_handle_at SYS_open_by_handle_at SYS__sysctl
 );
 
-/// The names of other calls. Those besides the first five end the simulation.
+/// The names of other calls. Those besides the first nine end the simulation.
 const OTHERS: Calls = calls!(
-    SYS_getpriority SYS_pkey_alloc SYS_mprotect SYS_mremap SYS_madvise SYS_mq_open SYS_mq_unlink SYS_modify_ldt
-    SYS_remap_file_pages SYS_restart_syscall SYS_ustat SYS_sysfs SYS_uselib
+    SYS_getpriority SYS_pkey_alloc SYS_mprotect SYS_mremap SYS_madvise SYS_getuid SYS_geteuid SYS_getgid SYS_getegid
+    SYS_mq_open SYS_mq_unlink SYS_modify_ldt SYS_remap_file_pages SYS_restart_syscall SYS_ustat SYS_sysfs SYS_uselib
 );
 
 /// Returns the calls that cause no stop. Those that may let a program write to a file through its memory do, and so

@@ -32,6 +32,8 @@ pub struct Call {
     pub ends_turn: bool,
     /// Whether the thread makes its next call before any other one does, so that their lines do not mix.
     pub keeps_turn: bool,
+    /// Whether the simulator knows its result only because it emulates IDs. The run must be the same as with real ones.
+    pub counts_as_passed: bool,
 }
 
 /// The part of its work that a call has done. Each handler uses only one variant besides `None`.

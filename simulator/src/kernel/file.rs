@@ -82,6 +82,8 @@ pub struct OpenFile {
     /// The value of a counter, or the expirations of a timer.
     pub count: u64,
     pub epoll: Epoll,
+    /// Whether it is a simulated socket that has had O_ASYNC.
+    pub may_send_sigio: bool,
     /// The epoll instances that may have this file.
     pub observers: Vec<FileId>,
     /// The threads to wake when the file may be ready.
@@ -179,6 +181,7 @@ impl Kernel {
             duplicate,
             count: 0,
             epoll: Epoll::default(),
+            may_send_sigio: false,
             observers: Vec::new(),
             waiters: Vec::new(),
             references: 0,
@@ -305,7 +308,11 @@ impl Kernel {
 
     /// Wakes the threads whose files of the real kernel have become ready.
     pub(super) fn poll_streams(&mut self) {
-        if !mem::take(&mut self.files.are_streams_touched) || self.files.awaited.is_empty() {
+        if !mem::take(&mut self.files.are_streams_touched) {
+            return;
+        }
+        self.wake_owners_of_streams();
+        if self.files.awaited.is_empty() {
             return;
         }
         let ids = Vec::from_iter(self.files.awaited.keys().copied());

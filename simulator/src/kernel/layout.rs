@@ -51,6 +51,10 @@ impl Layout {
         self.auxiliary.get(&key).copied().unwrap_or(0)
     }
 
+    pub fn set(&mut self, entries: impl IntoIterator<Item = (u64, u64)>) {
+        self.auxiliary.extend(entries);
+    }
+
     fn vector(&self) -> impl Iterator<Item = u64> {
         ENTRIES.into_iter().chain([AT_NULL]).flat_map(|key| [key, self.get(key)])
     }

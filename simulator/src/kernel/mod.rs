@@ -104,6 +104,7 @@ pub struct Kernel {
     pub storage: storage::Storage,
     pub aio: calls::Aio,
     pub rings: calls::Rings,
+    pub signal_io: calls::SignalIo,
     /// The hosts, with the same numbers as in the network.
     pub hosts: Vec<Host>,
     network: Network,
@@ -171,6 +172,7 @@ pub fn run(simulation: &Simulation, used: Option<&mut UsedFiles>, probes: &Probe
         storage: storage::Storage::new(),
         aio: calls::Aio::default(),
         rings: calls::Rings::default(),
+        signal_io: calls::SignalIo::default(),
         hosts: Vec::new(),
         network: Network::new(Xoshiro256PlusPlus::seed_from_u64(rng.random())),
         entropy: Xoshiro256PlusPlus::seed_from_u64(rng.random()),

@@ -180,6 +180,9 @@ impl Kernel {
         // The remaining thread has become the first one.
         if let Some(mut thread) = self.threads.remove(&old) {
             thread.tracee.tid = pid;
+            if let Some(credentials) = &mut thread.credentials {
+                credentials.begin_program();
+            }
             self.threads.insert(pid, thread);
         }
         self.current = pid;
@@ -219,6 +222,9 @@ impl Kernel {
         let memory = self.memory;
         let hides_rdrand = self.recorder.so_far.hides_rdrand;
         let mut layout = Layout::of(self.current)?;
+        if let Some(credentials) = &self.thread().credentials {
+            layout.set(credentials.auxiliary_entries());
+        }
         let vdso = layout.get(AT_SYSINFO_EHDR);
         let random = Pointer::<u8>::new(layout.get(AT_RANDOM));
         self.vdso.replace(self.current, vdso).ok()?;

@@ -124,6 +124,7 @@ impl Kernel {
         self.network().advance();
         for (file, events) in mem::take(&mut self.network.news) {
             self.notify(file, events);
+            self.send_sigio(file);
         }
     }
 

@@ -13,6 +13,7 @@ use crate::{
 use nix::errno::Errno;
 use rand::RngExt;
 use std::{io, ops::Range};
+use whitewater_linux::users::Credentials;
 
 /// By how much a sleep or a timeout is late. Linux's timer slack is 50 µs, and the wake-up takes time, too.
 const SLACK: Range<i64> = 50 * MICROSECOND..150 * MICROSECOND;
@@ -28,6 +29,8 @@ pub struct Thread {
     pub tracee: Tracee,
     pub pid: Tid,
     pub host: HostId,
+    /// Its IDs, if they are emulated.
+    pub credentials: Option<Credentials>,
     /// The call in which the thread is, while another thread has its turn.
     pub call: Option<Call>,
     pub(super) is_parked: bool,
@@ -99,6 +102,7 @@ impl Kernel {
             tracee,
             pid,
             host,
+            credentials: self.threads.get(&self.current).and_then(|creator| creator.credentials),
             call: None,
             is_parked: true,
             alarm: None,

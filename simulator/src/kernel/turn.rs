@@ -11,7 +11,10 @@ use crate::{
         vdso::{self, READING_TIME, Reading},
     },
 };
-use nix::libc::{PROT_WRITE, SIGCHLD, SIGSYS, STDERR_FILENO, SYS_close, SYS_execve, SYS_execveat, SYS_mmap, SYS_shmat};
+use nix::libc::{
+    PROT_WRITE, SI_KERNEL, SI_USER, SIGCHLD, SIGIO, SIGSYS, STDERR_FILENO, SYS_close, SYS_execve, SYS_execveat,
+    SYS_mmap, SYS_shmat,
+};
 use rand::RngExt;
 use std::{fmt::Arguments, io::Write, mem};
 
@@ -92,7 +95,7 @@ impl Kernel {
             let emulated = if let Event::Signal(number) = event { self.emulate_instruction(number) } else { None };
             // These stops leave no trace, not even in the steps of the clocks. A run would otherwise depend on when a heap
             // grows, and on whether the CPU can trap `cpuid`.
-            if matches!(emulated, Some(Emulated::Model)) || event == Event::Call && self.take_memory_call() {
+            if matches!(emulated, Some(Emulated::Model)) || event == Event::Call && self.take_traceless_call() {
                 traceless = earlier + 1;
                 if traceless == TRACELESS_STOPS_MAX && !self.is_exempt() {
                     let pause = self.spin_pause();
@@ -143,10 +146,10 @@ impl Kernel {
         event
     }
 
-    /// Reads the call that has stopped the thread. Serves it and returns true if it only changes private memory.
-    fn take_memory_call(&mut self) -> bool {
+    /// Reads the call that has stopped the thread. Serves it and returns true if it leaves no trace.
+    fn take_traceless_call(&mut self) -> bool {
         let Invocation { number, arguments } = self.thread().tracee.begin_call();
-        let Some(handler) = calls::of_private_memory(number, arguments) else { return false };
+        let Some(handler) = calls::of_traceless(number, arguments) else { return false };
         self.call = Call { number, arguments, ..Call::default() };
         let reply = handler(self);
         self.give(&reply);
@@ -244,6 +247,7 @@ impl Kernel {
         if reply == Err(Stop::Park) {
             return false;
         }
+        let reply = if self.call.counts_as_passed { Err(Stop::Pass) } else { reply };
         let error = match reply {
             Err(Stop::Error(error)) => -(error as i64),
             // A number of bytes may be the length of a secret.
@@ -277,7 +281,8 @@ impl Kernel {
             Err(Stop::Unsupported(detail)) => {
                 let call = format!("{} {detail}", calls::name(self.call.number));
                 self.fail(format!(
-                    "{} made the call {}, which the simulator cannot serve",
+                    "{} made the call {}, which the simulator does not support; \
+                     turn off the feature of the program that needs this call, or test without --deterministic",
                     self.program(),
                     call.trim_end()
                 ));
@@ -307,8 +312,13 @@ impl Kernel {
             signal.user_time = 0;
             signal.system_time = 0;
             self.thread().tracee.set_signal(signal);
+        } else if number == SIGIO && signal.code <= SI_USER && signal.sender == std::process::id().cast_signed() {
+            // The simulator has sent it for a socket.
+            signal.code = SI_KERNEL;
+            signal.sender = 0;
+            self.thread().tracee.set_signal(signal);
         } else if number == SIGSYS && signal.code == SYS_SECCOMP {
-            self.fail(format!("{} made a 32-bit call, which the simulator cannot serve", self.program()));
+            self.fail(format!("{} made a 32-bit call, which the simulator does not support", self.program()));
         }
         number
     }

@@ -11,6 +11,16 @@ use std::{
 /// The most events that one call takes from an epoll instance of the real kernel.
 const EVENTS_MAX: usize = 64;
 
+// The crate `libc` lacks these.
+pub const F_SETSIG: i32 = 10;
+const F_GETSIG: i32 = 11;
+pub const F_SETOWN_EX: i32 = 15;
+const F_GETOWN_EX: i32 = 16;
+const F_OWNER_TID: i32 = 0;
+const F_OWNER_PID: i32 = 1;
+pub const FIOSETOWN: u64 = 0x8901;
+pub const SIOCSPGRP: u64 = 0x8902;
+
 /// Takes over the result of a call.
 ///
 /// # Safety
@@ -40,6 +50,33 @@ pub fn flags(file: &File) -> i32 {
 pub fn set_flags(file: &File, flags: i32) {
     // SAFETY: the call takes numbers.
     unsafe { fcntl(file.as_raw_fd(), F_SETFL, flags) };
+}
+
+/// The receiver of the signals of a file with O_ASYNC.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum SignalOwner {
+    Thread(Tid),
+    Process(Tid),
+    Group(Tid),
+}
+
+pub fn signal_owner(file: &File) -> Option<SignalOwner> {
+    let mut kind_and_id = [0_i32; 2];
+    // SAFETY: the array has the layout of a `struct f_owner_ex`.
+    unsafe { fcntl(file.as_raw_fd(), F_GETOWN_EX, &raw mut kind_and_id) };
+    match kind_and_id {
+        [_, 0] => None,
+        [F_OWNER_TID, id] => Some(SignalOwner::Thread(id)),
+        [F_OWNER_PID, id] => Some(SignalOwner::Process(id)),
+        [_, id] => Some(SignalOwner::Group(id)),
+    }
+}
+
+/// Returns the signal that F_SETSIG has given a file.
+pub fn chosen_signal(file: &File) -> Option<i32> {
+    // SAFETY: the call takes numbers.
+    let signal = unsafe { fcntl(file.as_raw_fd(), F_GETSIG) };
+    (signal > 0).then_some(signal)
 }
 
 /// Fills in the events of each descriptor, without waiting.

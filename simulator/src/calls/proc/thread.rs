@@ -10,6 +10,7 @@ use crate::{
     linux::{Tid, page_bytes},
 };
 use std::{fs, path::Path};
+use whitewater_linux::users::{Credentials, Ids};
 
 /// The lines of `status` that are the same in each run.
 const OF_STATUS: [&str; 13] =
@@ -63,7 +64,7 @@ impl Kernel {
                 };
                 Vec::from_iter(real_status(tid)?.into_iter().enumerate().skip(1).map(show)).join(" ") + "\n"
             }
-            "status" => status(tid, state)?,
+            "status" => status(tid, state, self.threads.get(&tid).and_then(|thread| thread.credentials))?,
             "statm" => format!("{0} {0} 0 0 0 {0} 0\n", resident_pages()),
             "limits" => process.map_or_else(Limits::default, |process| process.limits).table(),
             "io" => IO_COUNTERS.map(|name| format!("{name}: 0\n")).concat(),
@@ -88,11 +89,23 @@ impl Kernel {
     }
 }
 
-fn status(tid: Tid, state: &str) -> Option<String> {
+fn line_of_ids(name: &str, Ids { real, effective, saved, file_system }: Ids) -> String {
+    format!("{name}:\t{real}\t{effective}\t{saved}\t{file_system}\n")
+}
+
+fn status(tid: Tid, state: &str, credentials: Option<Credentials>) -> Option<String> {
     let real = fs::read_to_string(format!("/proc/{tid}/status")).ok()?;
     let is_kept = |line: &&str| line.split_once(':').is_some_and(|(name, _)| OF_STATUS.contains(&name));
-    let mut text = String::from_iter(real.split_inclusive('\n').filter(is_kept));
-    let groups = Vec::from_iter(shown_groups(&real).iter().map(ToString::to_string));
+    let mut text = String::new();
+    for line in real.split_inclusive('\n').filter(is_kept) {
+        match credentials {
+            Some(emulated) if line.starts_with("Uid:") => text += &line_of_ids("Uid", emulated.user),
+            Some(emulated) if line.starts_with("Gid:") => text += &line_of_ids("Gid", emulated.group),
+            _ => text += line,
+        }
+    }
+    let groups = credentials.map_or_else(|| shown_groups(&real), |emulated| emulated.groups().to_vec());
+    let groups = Vec::from_iter(groups.iter().map(ToString::to_string));
     text += &format!("Groups:\t{} \n", groups.join(" "));
     text += &format!("State:\t{state}\nTracerPid:\t0\n");
     text.extend(["VmSize", "VmHWM", "VmRSS"].map(|name| format!("{name}:\t{RESIDENT_KIB} kB\n")));
