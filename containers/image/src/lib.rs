@@ -22,6 +22,8 @@ mod platform;
 mod progress;
 mod reference;
 mod source;
+#[cfg(test)]
+mod tests;
 mod tool;
 mod tree;
 mod unpack;
