@@ -35,6 +35,11 @@ struct Context<'a> {
 
 pub fn parse(path: &Path) -> Result<Vec<Document>, Error> {
     let invalid = |reason: String| Error::Invalid { path: path.to_owned(), reason };
+    if path.exists() && !path.is_file() {
+        return Err(invalid(
+            "a Compose file has to be a regular file, because its paths start at its folder".to_owned(),
+        ));
+    }
     let documents = yaml::parse(&text::read(path)?).map_err(|error| invalid(error.to_string()))?;
     for Document { value, .. } in &documents {
         if !value.is_object() {

@@ -76,10 +76,10 @@ impl<'a> Purposes<'a> {
             None if self.is_member(name) => {
                 (Purpose::Tested, "under test, as one of several related nodes with the same image")
             }
-            None if self.has_tested_code() => {
+            None if self.supports_tested_code(name) => {
                 (Purpose::Dependency, "a dependency, because the stack's own code is in other services")
             }
-            None if server.uses.is_empty() && self.users(name).any(|user| self.serves(user)) => {
+            None if server.uses.is_empty() && self.users(name).any(|user| !self.may_be_workload(user)) => {
                 (Purpose::Dependency, "a dependency, because it uses no service, and another server uses it")
             }
             None => (Purpose::Tested, "under test, because nothing shows that it is only a dependency"),
@@ -119,6 +119,7 @@ impl<'a> Purposes<'a> {
             FIRST_ROLE_KEYS.iter().any(|key| service.extension.role.contains_key(*key)),
             self.of(name).0 == Purpose::Tested,
             self.serves(name),
+            self.group(name).len() > 1,
             has_own_code,
             self.is_member(name),
             service.has_ports(),
@@ -126,11 +127,30 @@ impl<'a> Purposes<'a> {
         ]
     }
 
-    fn has_tested_code(&self) -> bool {
-        self.servers.values().any(|server| server.has_own_code && server.service.extension.dependency != Some(true))
+    /// A service that is connected to no other one is taken to be used by the code in an image.
+    fn supports_tested_code(&self, name: &str) -> bool {
+        let group = self.group(name);
+        let mut candidates = self.servers.iter().filter(|(other, _)| group.len() == 1 || group.contains(*other));
+        candidates.any(|(_, server)| server.has_own_code && server.service.extension.dependency != Some(true))
     }
 
-    fn users(&self, name: &str) -> impl Iterator<Item = &'a str> {
+    /// Returns a service with all that use it or that it uses, also through others.
+    fn group<'s>(&'s self, name: &'s str) -> BTreeSet<&'s str> {
+        let (mut group, mut pending) = (BTreeSet::new(), vec![name]);
+        while let Some(next) = pending.pop() {
+            if group.insert(next) {
+                pending.extend(&self.servers[next].uses);
+                pending.extend(self.users(next));
+            }
+        }
+        group
+    }
+
+    fn may_be_workload(&self, name: &str) -> bool {
+        !self.serves(name) && !["always", "unless-stopped"].contains(&self.servers[name].service.restart.as_str())
+    }
+
+    fn users(&self, name: &str) -> impl Iterator<Item = &str> {
         self.servers.iter().filter(move |(_, other)| other.uses.contains(name)).map(|(user, _)| *user)
     }
 

@@ -12,14 +12,10 @@ use super::{
 use crate::{
     Mapping, Report, Stack,
     model::{Condition, Parsed, Service, Strings},
-    report::list,
 };
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-/// The signals that a system file takes, with their numbers on Linux.
-const STOP_SIGNALS: [(&str, &str); 7] =
-    [("HUP", "1"), ("INT", "2"), ("QUIT", "3"), ("USR1", "10"), ("USR2", "12"), ("TERM", "15"), ("WINCH", "28")];
 /// No test has this many nodes.
 const REPLICAS_MAX: u32 = 100;
 
@@ -228,20 +224,6 @@ impl Role<'_> {
 
     fn stop(&mut self) {
         self.set("stop_grace", self.service.stop_grace_period.map(|Parsed(time)| super::time_text(*time)));
-        let written = self.service.stop_signal.to_uppercase();
-        if written.is_empty() || self.is_overridden("stop_signal") {
-            return;
-        }
-        match STOP_SIGNALS.iter().find(|(name, number)| [*name, *number].contains(&written.trim_start_matches("SIG"))) {
-            Some((name, _)) => self.set("stop_signal", format!("SIG{name}")),
-            None => {
-                let known = list(STOP_SIGNALS.map(|(name, _)| format!("SIG{name}")));
-                self.report.refuse(
-                    self.name,
-                    "stop_signal",
-                    format!("{written} is not supported; in `x-whitewater`, set it to one of {known}"),
-                );
-            }
-        }
+        self.set("stop_signal", self.service.stop_signal.as_str());
     }
 }

@@ -11,6 +11,8 @@ const CHECK_TIME: Duration = Duration::from_secs(30);
 const RETRIES: u32 = 3;
 /// The default of `fail_over` in a system file. The default of `start_limit` is three times that.
 const FAIL_OVER: Duration = Duration::from_secs(10);
+/// The default of `start_limit` is never below this.
+const DEFAULT_MIN: Duration = Duration::from_secs(20);
 /// Some files have a huge `retries` to mean "for ever".
 const LIMIT_MAX: Duration = Duration::from_secs(3600);
 
@@ -29,7 +31,7 @@ pub fn needed(stack: &Stack, fail_over: Option<Duration>) -> Option<Duration> {
         times.insert(name, (start, (start + allowed).min(LIMIT_MAX)));
     }
     let longest = times.values().map(|(_, healthy)| *healthy).max()?;
-    (longest / 3 > fail_over.unwrap_or(FAIL_OVER).max(FAIL_OVER * 2 / 3)).then_some(longest)
+    (longest > fail_over.unwrap_or(FAIL_OVER).saturating_mul(3).max(DEFAULT_MIN)).then_some(longest)
 }
 
 fn time_until_unhealthy(check: &Healthcheck) -> Duration {

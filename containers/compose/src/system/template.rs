@@ -4,10 +4,13 @@ use super::addresses::{self, Addresses};
 
 const PLACEHOLDERS: [&str; 8] = ["name", "number", "host", "hosts", "peers", "data", "history", "command"];
 
-/// A part of a text for which templates have no escape.
 #[derive(Debug, thiserror::Error)]
-#[error("a system file cannot express `{0}`; put a space inside of the braces, or move the text to a file")]
-pub struct Inexpressible(String);
+pub enum Inexpressible {
+    #[error("a system file cannot express `{0}`; put a space inside of the braces, or move the text to a file")]
+    Braces(String),
+    #[error("the fixed address of {0} cannot be replaced here; write the name of that service")]
+    Address(String),
+}
 
 /// Returns the template that gives this text, with the addresses of the nodes in place of the fixed ones.
 pub fn template(text: &str, fixed: &Addresses<'_>) -> Result<String, Inexpressible> {
@@ -20,7 +23,7 @@ pub fn template(text: &str, fixed: &Addresses<'_>) -> Result<String, Inexpressib
         match enclosing_braces(&result, &text[copied..]) {
             0 if !result.ends_with('$') => result += &format!("{{hosts:{service}}}"),
             1 => result += &format!("{{{{hosts:{service}}}}}"),
-            _ => return Err(Inexpressible(text.clone())),
+            _ => return Err(Inexpressible::Address(service.to_owned())),
         }
     }
     Ok(result + &text[copied..])
@@ -38,7 +41,7 @@ fn escape(text: &str) -> Result<String, Inexpressible> {
         }
         // Three pairs of braces stand for the value in one pair.
         if is_placeholder(word) && enclosing_braces(before, after) == 1 {
-            return Err(Inexpressible(format!("{{{{{word}}}}}")));
+            return Err(Inexpressible::Braces(format!("{{{{{word}}}}}")));
         }
         result += &format!("{}{{{{{word}}}}}", &text[copied..start]);
         copied = text.len() - after.len();
@@ -49,6 +52,7 @@ fn escape(text: &str) -> Result<String, Inexpressible> {
 fn is_placeholder(word: &str) -> bool {
     match word.split_once(':') {
         Some(("first", "name" | "number" | "host")) => true,
+        Some(("variant" | "member", name)) if name.contains('.') => false,
         Some(("hosts" | "peers" | "variant" | "member", name)) => {
             !name.is_empty() && name.chars().all(crate::stack::is_in_name)
         }

@@ -3,7 +3,6 @@
 //! Compose differs from a shell: `#` starts no comment, a backslash also escapes any character in double quotes, and
 //! the command ends at the first operator.
 
-#[derive(Debug, PartialEq)]
 pub struct Split {
     pub words: Vec<String>,
     /// The operator at which the command was cut off.
@@ -18,7 +17,11 @@ pub fn split(text: &str) -> Option<Split> {
     while let Some(character) = characters.next() {
         match (closing, character) {
             (Some(end @ ('\'' | '"')), _) if character == end => closing = None,
-            (_, '\\') if closing != Some('\'') => word.get_or_insert_default().push(characters.next()?),
+            (_, '\\') if closing != Some('\'') => word.get_or_insert_default().push(match characters.next()? {
+                'n' => '\n',
+                't' => '\t',
+                other => other,
+            }),
             (None, '\'' | '"') => {
                 closing = Some(character);
                 word.get_or_insert_default();
