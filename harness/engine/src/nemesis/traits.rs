@@ -59,6 +59,8 @@ pub struct Traits {
     /// Whether the fault needs breakpoints. A search gives it trials of its own.
     #[doc(hidden)]
     pub is_inside_code: bool,
+    /// Whether the fault hits none of the present nodes, so that a schedule has none to name.
+    pub(super) needs_no_target: bool,
     /// Whether a machine without a server gets the fault only on request.
     pub(super) is_for_servers: bool,
     /// Whether a test of an earlier version may lack the nemesis, although its user has chosen `all`.
@@ -99,6 +101,7 @@ impl Traits {
         is_quiet: false,
         loses_unsynced: false,
         is_inside_code: false,
+        needs_no_target: false,
         is_for_servers: false,
         is_added_later: false,
         cause: None,

@@ -41,6 +41,7 @@ const GROW: FaultKind = FaultKind {
     purposes: &[(Any, 1.0), (Operation, 1.0)],
     traits: Traits {
         words: Words::Always("was to add a member"),
+        needs_no_target: true,
         gaps: Some(rejoin::gaps),
         warning: Some(rejoin::warning),
         ..Traits::NONE

@@ -355,6 +355,7 @@ impl ScheduledFault {
                 _ if !self.links.is_empty() => Err(format!("a {name} has no `links`; it has a `target` or `nodes`")),
                 Some(target) => find_named("target", target, Target::ALL, Target::name).map(Aim::Nodes),
                 None if is_named => Ok(Aim::Named),
+                None if kind.traits.needs_no_target => Ok(Aim::Nodes(Target::One)),
                 None => Err(format!("a {name} needs a `target` or `nodes`")),
             },
         }
