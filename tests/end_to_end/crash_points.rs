@@ -256,7 +256,7 @@ fn a_search_says_so_if_its_settings_rule_out_crash_points() {
     let system = counter("data index", "$WHITEWATER_NOTES");
     let remark = "the given settings ruled out crash points";
     let said = search_without_finding(&system, "--nemesis kill --time-limit 1s", |state| is_unchecked(state, remark));
-    assert!(said.contains(remark), "{said}");
+    assert!(said.contains(remark) && said.contains("no crash points: the options fix"), "{said}");
 }
 
 #[test]

@@ -109,13 +109,15 @@ fn warnings(state: &State) -> Vec<String> {
         .collect()
 }
 
-/// A search that has hardly begun must not look like a complete one, although its exit code is the same.
+/// A search that has hardly begun, or has left much out, must not look like a complete one. Its exit code is the same.
 fn headline(state: &State, exit: Exit) -> Headline {
     let usual = Headline::new(&Results { verdict: Verdict::Valid, exit_code: exit.into(), ..Results::default() });
-    match exit == Exit::Valid && progress::Progress::of(state).is_early() {
-        true => Headline { word: "VALID SO FAR", sign: "…", tone: Tone::Doubt, ..usual },
-        false => usual,
-    }
+    let word = match exit {
+        Exit::Valid if progress::Progress::of(state).is_early() => "VALID SO FAR",
+        Exit::Valid if state.points_ruled_out().is_some() => "VALID IN PART",
+        _ => return usual,
+    };
+    Headline { word, sign: "…", tone: Tone::Doubt, ..usual }
 }
 
 /// Writes the page and the JUnit file into the folder of a search.
@@ -223,5 +225,16 @@ mod tests {
         for report in [page, junit, brief_text(&state, folder.path())] {
             assert!(report.contains("in the variant safe") && report.contains("again"), "{report}");
         }
+    }
+
+    #[test]
+    fn a_search_whose_options_allow_no_crash_point_is_valid_in_part() {
+        let mut state = State { trials: 3, deterministic_trials: 3, ..State::default() };
+        assert_eq!(headline(&state, Exit::Valid).word, "VALID IN PART");
+        for report in [brief_text(&state, Path::new("none")), page::page(&state, Path::new("none"), None)] {
+            assert!(report.contains("no crash points: none of the chosen nemeses"), "{report}");
+        }
+        state.coverage.faults.entry("kill".to_owned()).or_default().worked = 1;
+        assert_eq!(headline(&state, Exit::Valid).word, "VALID");
     }
 }

@@ -17,6 +17,8 @@ struct Share {
 
 pub(super) struct Progress {
     shares: Vec<Share>,
+    /// A phrase for each kind of place that has no share.
+    left_out: Vec<String>,
     spent_s: f64,
     trials: u64,
 }
@@ -39,12 +41,15 @@ impl Progress {
         let of_points = |name, points: &Points| {
             Share::new(name, points.rows().filter(|row| row.is_tried()).count(), points.rows().len())
         };
+        // More time would not help with points that the options rule out.
+        let ruled_out = state.points_ruled_out();
+        let none = Points::default();
         let mut shares = vec![
             Share {
                 open: faults().filter(|tally| tally.worked == 0 && !tally.is_hopeless()).count(),
                 ..Share::new("kinds of faults", faults().filter(|tally| tally.worked > 0).count(), faults().len())
             },
-            of_points("crash points", &coverage.points),
+            of_points("crash points", if ruled_out.is_some() { &none } else { &coverage.points }),
             of_points("kinds of messages", &coverage.messages),
             Share::new(
                 "scenarios",
@@ -53,7 +58,11 @@ impl Progress {
             ),
         ];
         shares.retain(|share| share.all > 0);
-        Progress { shares, spent_s: state.spent_s, trials: state.trials }
+        let mut left_out = Vec::from_iter(ruled_out.map(|reason| format!("no crash points: {reason}")));
+        if coverage.messages.rows().len() == 0 {
+            left_out.push("no faults at single messages".to_owned());
+        }
+        Progress { shares, left_out, spent_s: state.spent_s, trials: state.trials }
     }
 
     /// Returns whether more is left than was tried in one of the shares.
@@ -80,7 +89,7 @@ impl Progress {
     }
 
     pub fn lines(&self) -> impl Iterator<Item = String> {
-        self.shares.iter().map(Share::words).chain(self.advice())
+        self.shares.iter().map(Share::words).chain(self.left_out.clone()).chain(self.advice())
     }
 
     pub fn bars(&self) -> Markup {
@@ -88,6 +97,7 @@ impl Progress {
             div.shares { @for share in &self.shares {
                 label { progress value=(share.tried) max=(share.all) {} "tried " (share.words()) }
             } }
+            @for phrase in &self.left_out { p { "It tried " (phrase) "." } }
             @if let Some(advice) = self.advice() { p { "On this machine, " (advice) "." } }
         }
     }
@@ -101,7 +111,7 @@ mod tests {
     fn the_slowest_share_decides_how_far_a_search_is() {
         let after = |tried| {
             let shares = vec![Share::new("faults", 9, 9), Share::new("points", tried, 60)];
-            let progress = Progress { shares, spent_s: 100.0, trials: 10 };
+            let progress = Progress { shares, left_out: Vec::new(), spent_s: 100.0, trials: 10 };
             (progress.is_early(), progress.pass_s())
         };
         assert_eq!(

@@ -34,6 +34,23 @@ impl State {
         remarks
     }
 
+    /// Returns why the options of the search have allowed no crash point.
+    #[doc(hidden)]
+    pub fn points_ruled_out(&self) -> Option<&'static str> {
+        let mut at_calls = FAMILIES.iter().flat_map(|family| family.kinds).filter(|kind| kind.traits.at_call.is_some());
+        if self.trials == 0 || self.coverage.points.rows().any(|row| row.is_tried()) || self.real_because.is_some() {
+            None
+        } else if self.deterministic_trials == 0 {
+            Some("they need deterministic trials")
+        } else if self.gaps.trials(&Gap::PointsRuledOut) > 0 {
+            Some("the options fix the length or the faults of each trial")
+        } else if !at_calls.any(|kind| self.coverage.faults.contains_key(&kind.full_name())) {
+            Some("none of the chosen nemeses can hit one")
+        } else {
+            None
+        }
+    }
+
     /// Returns the remarks that only count faults and places without a try. Reports show these numbers as shares.
     #[doc(hidden)]
     pub fn untried(&self) -> Vec<String> {
