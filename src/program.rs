@@ -30,7 +30,8 @@ pub fn run() -> u8 {
     let code = match outcome {
         Ok(Ok(code)) => code,
         Ok(Err(failure)) => {
-            eprintln!("error: {}", failure.text);
+            // The text may end with the output of a program.
+            eprintln!("error: {}", Vec::from_iter(failure.text.lines().map(whitewater_model::plain)).join("\n"));
             failure.exit.code()
         }
         Err(_) => Exit::Trouble.code(),

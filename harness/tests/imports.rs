@@ -38,6 +38,7 @@ const MODEL: &[(&str, &str)] = &[
     ("store", "outcome test"),
     ("symptom", "exit test"),
     ("verdict", "exit store symptom test"),
+    ("labels", "store symptom test verdict"),
 ];
 
 const SEARCH: &[(&str, &str)] =

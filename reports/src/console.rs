@@ -15,7 +15,12 @@ use std::{
     time::{Duration, Instant},
 };
 use whitewater_engine::runner::{OR_MORE, Observer, Phase, Progress, RunEvent, SetupProgress};
-use whitewater_model::history::{Effect, Fault};
+use whitewater_model::{
+    history::{Effect, Fault},
+    labels::NodeLabels,
+    test::Commands,
+    verdict::OWN_CHECK,
+};
 
 /// The time between two progress lines without a terminal.
 const PROGRESS_EVERY: Duration = Duration::from_secs(2);
@@ -29,6 +34,7 @@ const BAR_TEXT: usize = 10;
 /// An observer that reports the events of a run on standard error.
 pub struct Console {
     painter: Painter,
+    labels: NodeLabels,
     /// The live display, or `None` if plain lines are written.
     bar: Option<ProgressBar>,
     out: Mutex<Box<dyn Write + Send>>,
@@ -74,6 +80,12 @@ impl Console {
         Console::with(bar, Painter { colour }, Box::new(stderr))
     }
 
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_labels(self, labels: NodeLabels) -> Console {
+        Console { labels, ..self }
+    }
+
     fn with(bar: Option<ProgressBar>, painter: Painter, out: Box<dyn Write + Send>) -> Console {
         let state = State {
             time_limit: Duration::ZERO,
@@ -83,7 +95,7 @@ impl Console {
             last_setup_line: Instant::now(),
             virtual_time: None,
         };
-        Console { painter, bar, out: Mutex::new(out), state: Mutex::new(state) }
+        Console { painter, labels: NodeLabels::default(), bar, out: Mutex::new(out), state: Mutex::new(state) }
     }
 
     /// Writes lines above the live display. Errors are ignored, because a closed pipe must not stop a run.
@@ -107,6 +119,10 @@ impl Console {
 
     /// Writes a line with the time of the run, a word for the kind of event, and a text.
     fn entry(&self, time: Option<Duration>, word: &str, ink: Ink, text: &str) {
+        self.verbatim_entry(time, word, ink, &self.labels.apply(text));
+    }
+
+    fn verbatim_entry(&self, time: Option<Duration>, word: &str, ink: Ink, text: &str) {
         let time = time.map_or_else(String::new, |time| format!("{:.1} s", time.as_secs_f64()));
         let time = self.painter.paint(Ink::Faint, format!("{time:>8}"));
         let word = self.painter.paint(ink, format!("{word:<8}"));
@@ -155,7 +171,7 @@ impl Console {
         };
         let (ink, faults) = match progress.faults.as_slice() {
             [] => (Ink::Faint, "no fault in force".to_owned()),
-            faults => (Ink::Doubt, format!("in force: {}", faults.join(" · "))),
+            faults => (Ink::Doubt, format!("in force: {}", self.labels.apply(&faults.join(" · ")))),
         };
         let fitting = |text: &str| clip(text, COLUMNS - BAR_TEXT);
         let (counts, faults) = (fitting(&counts(progress)), self.painter.paint(ink, fitting(&faults)));
@@ -249,7 +265,9 @@ impl Observer for Console {
             RunEvent::FaultHealed(fault) => self.fault_healed(fault),
             RunEvent::Warning(text) => self.entry(self.now(), "warning", Ink::Doubt, text),
             RunEvent::Judged { name, result } => {
-                self.entry(self.now(), sign(result), ink(result), &format!("{name}: {}", found(result)));
+                let quotes_program = [OWN_CHECK, Commands::NAME].contains(&name.as_str());
+                let text = if quotes_program { found(result) } else { self.labels.apply(&found(result)) };
+                self.verbatim_entry(self.now(), sign(result), ink(result), &format!("{name}: {text}"));
             }
             RunEvent::Finished { results, .. } => {
                 let times = self.state(|state| times(&state.phases, state.now()));

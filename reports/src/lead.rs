@@ -25,7 +25,7 @@ impl Lead {
         let explanation = Explanation::of(run, &Question::Run, &name).ok()?;
         let cause = explanation.cause_rows().into_iter().find(|row| row.is_cause);
         Some(Lead {
-            cause: cause.map(|CauseRow { name, text, .. }| format!("{name}: {text}")),
+            cause: cause.map(|CauseRow { name, text, .. }| format!("{name}: {}", run.labels.apply(text))),
             command: format!("{} explain {}", run.program(), quote(name)),
         })
     }

@@ -13,6 +13,7 @@ use whitewater_engine::runner::is_irrelevant;
 use whitewater_model::{
     checker::{CheckResult, Results, Verdict, Violation},
     history::{Fault, Operation, event_number},
+    labels::NodeLabels,
     memory::free_bytes,
     store::{Recorded, RunDir, read_history},
     test::RunSpec,
@@ -24,6 +25,7 @@ pub struct Run {
     pub dir: RunDir,
     /// The plan, if it could be read.
     pub test: Option<RunSpec>,
+    pub labels: NodeLabels,
     /// The results, or `None` if the run ended before it was judged.
     pub results: Option<Results>,
     /// The operations of the clients, in the order of their invocations.
@@ -88,7 +90,20 @@ impl Run {
         // Nodes are asked for their roles until the workload and its last fault have ended.
         let asked_until = workload_end.max(last_heal);
         let lanes = lane::lanes(files, &lives, epoch, &faults, [asked_until, end], &mut notes);
-        Ok(Run { dir: dir.clone(), test, results, operations, faults, lanes, lives, workload_end, end, epoch, notes })
+        Ok(Run {
+            dir: dir.clone(),
+            test,
+            labels: NodeLabels::read(dir),
+            results,
+            operations,
+            faults,
+            lanes,
+            lives,
+            workload_end,
+            end,
+            epoch,
+            notes,
+        })
     }
 
     /// Returns the violations of all checkers with the names of the checkers, the earliest first.
@@ -100,11 +115,6 @@ impl Run {
     pub fn checkers(&self) -> impl Iterator<Item = (&String, &CheckResult)> {
         let all = self.results.iter().flat_map(|results| &results.checkers);
         all.filter(|(name, result)| !self.test.as_ref().is_some_and(|test| is_irrelevant(test, name, result)))
-    }
-
-    /// Returns the role of a node in the system file, if that has several.
-    pub fn role_of(&self, node: &str) -> Option<&str> {
-        self.test.as_ref().filter(|test| test.roles.len() > 1)?.role_of(node).map(|role| role.name.as_str())
     }
 
     pub fn is_one_machine(&self) -> bool {

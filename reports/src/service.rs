@@ -106,6 +106,7 @@ mod tests {
     fn run(operations: Vec<Operation>) -> Run {
         let availability = Availability { window: 500 * MS, ..Availability::default() };
         Run {
+            labels: whitewater_model::labels::NodeLabels::default(),
             dir: RunDir::new("run"),
             test: None,
             results: Some(Results { availability, ..Results::default() }),

@@ -11,10 +11,10 @@ use crate::{
     text::{at, clip, from_here, plural},
     timeline::Evidence,
     verdict::{self, reason_of},
-    violations::violations,
+    violations::{failed_program, title, violations},
     wrap::{COLUMNS, beside},
 };
-use std::path::Path;
+use std::{collections::BTreeSet, path::Path};
 use whitewater_engine::runner::is_irrelevant;
 use whitewater_model::{
     checker::{
@@ -22,6 +22,7 @@ use whitewater_model::{
         judge::{ALLOWED, is_judged},
     },
     exit::Exit,
+    labels::NodeLabels,
     store::{RunDir, read_json},
     test::Test,
     verdict::excused_commands,
@@ -29,6 +30,8 @@ use whitewater_model::{
 
 /// The number of violations that are described in full. The report contains the others.
 const VIOLATIONS_TOLD: usize = 3;
+/// The number of further kinds of violations that get one line each.
+const TITLES_MAX: usize = 8;
 /// The column in which the text after a name begins.
 const BESIDE: usize = 14;
 
@@ -37,7 +40,8 @@ const BESIDE: usize = 14;
 pub fn verdict_line(results: &Results, directory: &Path) -> String {
     // Callers may print a short prefix before the first line.
     const WIDTH: usize = COLUMNS - 10;
-    let reason = reason_of(results, &RunDir::new(directory));
+    let run = RunDir::new(directory);
+    let reason = NodeLabels::read(&run).apply_to_reason(reason_of(results, &run));
     let text = verdict::text(Headline::new(results).word, &reason, Exit::of(results), WIDTH);
     let line = format!("{} · {}", text.trim_end(), directory.display());
     if line.lines().count() == 1 && line.chars().count() <= WIDTH {
@@ -60,7 +64,7 @@ pub fn brief_summary(results: &Results, directory: &Path) -> String {
 fn text_of(results: &Results, directory: &Path, is_verbose: bool) -> String {
     let run = RunDir::new(directory);
     let exit = Exit::of(results);
-    let mut text = Text { lines: String::new(), is_verbose };
+    let mut text = Text { lines: String::new(), is_verbose, labels: NodeLabels::read(&run) };
     text.figures(results);
     text.checkers(results, read_json(&run.test()).ok().as_ref());
     text.violations(results);
@@ -80,6 +84,7 @@ fn text_of(results: &Results, directory: &Path, is_verbose: bool) -> String {
         text.line(&format!("\nto explain it, run\n{command}"));
         reason.remarks.splice(0..0, cause);
     }
+    let reason = text.labels.apply_to_reason(reason);
     let Headline { sign, word, .. } = Headline::new(results);
     format!("{}\n{}", text.lines, verdict::text(&format!("{sign} {word}"), &reason, exit, COLUMNS))
 }
@@ -95,7 +100,7 @@ fn briefly(results: &Results, sentence: &str) -> String {
 /// Returns the property and the time of a violation, such as `Linearizability violated at 4.015 s`.
 fn accusation(violation: &Violation) -> String {
     let time = violation.time.map(|time| format!(" at {}", at(time))).unwrap_or_default();
-    match crate::violations::failed_program(&violation.property) {
+    match failed_program(&violation.property) {
         Some(_) if violation.property == whitewater_engine::runner::PROCESS_LIVENESS => violation.summary.clone(),
         Some(program) => format!("{program} failed{time}"),
         None => format!("{} violated{time}", violation.property),
@@ -105,6 +110,7 @@ fn accusation(violation: &Violation) -> String {
 struct Text {
     lines: String,
     is_verbose: bool,
+    labels: NodeLabels,
 }
 
 impl Text {
@@ -114,7 +120,7 @@ impl Text {
     }
 
     fn beside(&mut self, start: &str, text: &str) {
-        self.lines.push_str(&beside(start, text));
+        self.lines.push_str(&beside(start, &self.labels.apply(text)));
     }
 
     fn row(&mut self, name: &str, text: &str) {
@@ -195,13 +201,20 @@ impl Text {
         let violations = violations(results);
         let drawn = violations.iter().position(|(_, violation)| Evidence::of(&violation.witness).is_some());
         for (place, (_, violation)) in violations.iter().enumerate().take(VIOLATIONS_TOLD) {
-            self.beside("✗ ", &accusation(violation));
-            self.beside("  ", &violation.summary);
+            let heading = accusation(violation);
+            self.beside("✗ ", &heading);
+            if heading != violation.summary {
+                self.beside("  ", &violation.summary);
+            }
             // The report has the whole argument of a checker. The words of a program cannot be left out.
             let sentences =
                 if self.is_verbose || violation.witness == Witness::None { &violation.explanation[..] } else { &[] };
             for (number, sentence) in (1..).zip(sentences) {
-                self.beside(&format!("{number:>4}. "), sentence);
+                // The first sentence about a failed program is followed by its output.
+                let is_own =
+                    violation.witness != Witness::None || number == 1 && failed_program(&violation.property).is_some();
+                let sentence = if is_own { &self.labels.apply(sentence) } else { sentence };
+                self.lines.push_str(&beside(&format!("{number:>4}. "), sentence));
             }
             if self.is_verbose || violation.witness != Witness::None {
                 self.beside("  ", &evidence(&violation.witness, drawn == Some(place)));
@@ -210,7 +223,14 @@ impl Text {
         }
         if violations.len() > VIOLATIONS_TOLD {
             let more = plural((violations.len() - VIOLATIONS_TOLD) as u64, "more violation is", "more violations are");
-            self.line(&format!("{more} in the report\n"));
+            let (told, others) = violations.split_at(VIOLATIONS_TOLD);
+            let mut known = BTreeSet::from_iter(told.iter().map(|(_, violation)| &violation.property));
+            let new =
+                others.iter().map(|(_, violation)| &violation.property).filter(|property| known.insert(*property));
+            let titles = Vec::from_iter(new.take(TITLES_MAX).map(|property| title(property)));
+            self.line(&format!("{more} in the report{}", if titles.is_empty() { "" } else { ", among them:" }));
+            titles.iter().for_each(|title| self.beside("✗ ", title));
+            self.line("");
         }
     }
 }
@@ -235,5 +255,27 @@ fn evidence(witness: &Witness, is_drawn: bool) -> String {
             format!("evidence: {}", lines.join(", "))
         }
         Witness::None => "evidence: the argument above".into(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use whitewater_model::checker::CheckResult;
+
+    #[test]
+    fn further_violations_are_counted_and_each_new_kind_is_named() {
+        let violation = |property: &str| Violation {
+            property: property.to_owned(),
+            summary: String::new(),
+            explanation: Vec::new(),
+            time: None,
+            witness: Witness::None,
+        };
+        let result =
+            CheckResult { violations: ["A", "B", "C", "A", "D", "D"].map(violation).into(), ..CheckResult::default() };
+        let results = Results { checkers: [("own".to_owned(), result)].into(), ..Results::default() };
+        let text = brief_summary(&results, Path::new("none"));
+        assert!(text.contains("3 more violations are in the report, among them:\n✗ D\n\n"), "{text}");
     }
 }

@@ -1,6 +1,6 @@
 //! Wraps text for a terminal, and replaces control characters.
 
-use whitewater_model::shell;
+use whitewater_model::{mask::is_control, shell};
 
 /// The width for which all console output is formatted.
 pub const COLUMNS: usize = 80;
@@ -109,7 +109,7 @@ fn parts(text: &str) -> Vec<String> {
     {
         let shown = |letter: char| match letter {
             NO_BREAK => ' ',
-            _ if letter.is_control() => '\u{fffd}',
+            _ if is_control(letter) => '\u{fffd}',
             _ => letter,
         };
         let word: String = word.chars().map(shown).collect();
@@ -174,5 +174,6 @@ mod tests {
     #[test]
     fn a_value_cannot_command_the_terminal() {
         assert_eq!(wrap("read \x1b[2J\u{9b}1A", 80), ["read \u{fffd}[2J\u{fffd}1A"]);
+        assert_eq!(wrap("a\u{202e}b\u{2066}c", 80), ["a\u{fffd}b\u{fffd}c"]);
     }
 }

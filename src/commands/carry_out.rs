@@ -28,6 +28,7 @@ use whitewater_engine::{
 use whitewater_model::{
     checker::Results,
     future::BoxFuture,
+    labels::NodeLabels,
     machine::Mend,
     shell::quote,
     store::{RunDir, new_folder},
@@ -104,10 +105,13 @@ impl Host for Program {
         faults: Vec<PlannedFault>,
         interrupt: watch::Receiver<bool>,
     ) -> BoxFuture<'static, Ended> {
-        let console = self.shows_tests.then(|| Arc::new(reports::Console::new()) as Arc<dyn Observer>);
+        let labels = NodeLabels::of(&test);
+        let console = self
+            .shows_tests
+            .then(|| Arc::new(reports::Console::new().with_labels(labels.clone())) as Arc<dyn Observer>);
         Box::pin(async move {
             let run = |test, faults, observer| Box::pin(run_in_its_world(test, faults, observer, interrupt.clone()));
-            control::run(test, faults, console, run).await.map_err(|Failure { exit, text }| (exit, text))
+            control::run(test, faults, console, run).await.map_err(|Failure { exit, text }| (exit, labels.apply(&text)))
         })
     }
 

@@ -73,7 +73,10 @@ serve(answer)";
     let stubborn = with_proxy("serve(lambda request: ask(HOSTS[0], request))");
     let stubborn = stubborn.faults(&[r#"nemesis = "kill", nodes = ["n1"], start = "500ms", duration = "4s""#]);
     let said = stubborn.simulate("--nodes 2 --schedule faults.toml --time-limit 6s", 3);
-    assert!(said.contains("although n2, n3 were alive"), "{said}");
+    assert!(said.contains("although n2 (db), n3 (proxy) were alive"), "{said}");
+    assert!(said.contains("fault kill n1 (db"), "{said}");
+    assert!(stubborn.read("runs/latest/report.html").contains("<td>n3 (proxy)</td>"));
+    assert!(!stubborn.read("runs/latest/results.json").contains("(proxy)"));
 }
 
 #[test]
@@ -254,7 +257,7 @@ def watch";
 fn the_verdict_names_a_change_of_the_members_that_was_given_up() {
     let system = with_members("pass")
         .replace("system.toml", ": >", "echo refused >&2; exit 1; : >")
-        .faults(&["nemesis = 'membership', kind = 'grow', target = 'one', start = '300ms', duration = '1s'"]);
+        .faults(&["nemesis = 'membership', kind = 'grow', start = '300ms', duration = '1s'"]);
     let said = system.simulate("--nodes 3 --rate 10 --schedule faults.toml --time-limit 4s --seed 1", 4);
     assert!(said.contains("a change of the members was given up") && said.contains("refused"), "{said}");
 }

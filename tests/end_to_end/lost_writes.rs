@@ -58,6 +58,22 @@ fn replays_find_the_lost_file_that_a_check_needs() {
     assert!(!again.contains("replaying"), "{again}");
     let page = fs::read_to_string(latest(&system.folder().join("runs")).join("report.html")).expect("a report");
     assert_has(&page, &["n1 lost the write of 2 bytes at 0 to ledger", r#"<g class="lost cause">"#]);
+    assert_has(&page, &[r#"<td class="fact">n1: [LOST, the cause] write of 2 bytes at 0 to ledger"#]);
+    assert_has(&recorded, &["The failure names no ID"]);
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn the_id_of_a_failure_is_followed_through_files_to_the_loss_of_its_own_write() {
+    let driver = DRIVER.replace("echo b", "echo job-1").replace("echo c", "echo job-17");
+    let check = "for id in job-1 job-17; do grep -qsx $id ledger after || { echo $id was lost; exit 1; }; done";
+    let said = failed(&driver, check, POWER).briefly("explain latest --budget 1h", 0);
+    let said = Vec::from_iter(said.split_whitespace()).join(" ");
+    assert_has(
+        &said,
+        &["What happened to `job-1`", "n1 wrote it to ledger", "n1 lost the write of 6 bytes at 0 to ledger"],
+    );
+    assert!(!said.contains("wrote it to after") && !said.contains("similar case"), "{said}");
 }
 
 #[test]

@@ -3,6 +3,9 @@
 //! A replay is the same as its run up to a power failure, and keeps more from there on. That also shifts its timing, so
 //! the violation may vanish by chance. A set of changes therefore counts as the cause only if pairs of replays that differ
 //! in nothing but this set agree, with each of several seeds.
+//!
+//! One bug may damage several keys or jobs, each through another change. If the first proof is about another one than the
+//! violation of the run, a second pass accepts only that very violation.
 
 #[cfg(test)]
 mod tests;
@@ -52,6 +55,9 @@ pub struct Suspect {
     pub shown: usize,
     /// The violation in the first of them. It may concern another acknowledged write than that of the run.
     pub violation: Option<Violation>,
+    /// The headline of that violation, if it is only similar to that of the run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub similar: Option<String>,
 }
 
 impl Suspect {
@@ -76,6 +82,11 @@ impl Conclusion {
 pub enum Replayed {
     /// It has the violation, as its results list it.
     Shown(Option<Box<Violation>>),
+    /// It has the same bug, but on other data.
+    Similar {
+        violation: Option<Box<Violation>>,
+        headline: String,
+    },
     Gone,
     /// It has another violation than the run, or no verdict.
     Unclear,
@@ -108,8 +119,18 @@ pub fn investigate<R: Replayer>(
     losses: &[NodeLoss],
     replayer: &mut R,
 ) -> Result<Investigation, R::Error> {
-    let mut replays = Replays { replayer, known: BTreeMap::new(), is_cut_short: false };
-    let conclusion = replays.conclude(losses)?;
+    let mut replays = Replays { replayer, known: BTreeMap::new(), is_cut_short: false, accepts_similar: true };
+    let mut conclusion = replays.conclude(losses)?;
+    if let Conclusion::Suspect(first) = &mut conclusion
+        && first.is_proved()
+        && first.similar.is_some()
+    {
+        replays.accepts_similar = false;
+        match replays.conclude(losses)? {
+            Conclusion::Suspect(exact) if exact.is_proved() => *first = exact,
+            other => first.is_smallest &= !other.is_cut_short(),
+        }
+    }
     Ok(Investigation { subject: subject.clone(), replays: replays.known.len(), conclusion })
 }
 
@@ -118,6 +139,7 @@ struct Replays<'a, R> {
     known: BTreeMap<Keeping, Replayed>,
     /// Whether a replay that narrows the changes down was left out.
     is_cut_short: bool,
+    accepts_similar: bool,
 }
 
 /// Changes that are kept or lost together.
@@ -127,13 +149,13 @@ impl<R: Replayer> Replays<'_, R> {
     fn conclude(&mut self, losses: &[NodeLoss]) -> Result<Conclusion, R::Error> {
         match self.replay(losses[0].loss, BTreeSet::new(), None)? {
             Some(Replayed::Gone) => {}
-            Some(Replayed::Shown(_)) => return Ok(Conclusion::NotTheLoss),
+            Some(Replayed::Shown(_) | Replayed::Similar { .. }) => return Ok(Conclusion::NotTheLoss),
             Some(Replayed::Unclear) => return Ok(Conclusion::Unclear),
             None => return Ok(Conclusion::OutOfTime),
         }
         // The last loss from which on everything has to be kept.
         let position = last_where(losses.len(), |position| {
-            Ok(self.try_losing(losses[position].loss, BTreeSet::new())?.is_some_and(|it| matches!(it, Replayed::Gone)))
+            Ok(self.try_losing(losses[position].loss, BTreeSet::new())?.is_some_and(|it| self.is_gone(&it)))
         })?;
         let NodeLoss { node, loss } = losses[position];
         let in_files = self.narrow(loss, by_file(loss))?;
@@ -146,20 +168,28 @@ impl<R: Replayer> Replays<'_, R> {
             pairs: 0,
             shown: 0,
             violation: None,
+            similar: None,
         };
         for seed in SEEDS {
-            match self.replay(loss, BTreeSet::new(), seed)? {
-                Some(Replayed::Gone) => {}
+            let Some(without_loss) = self.replay(loss, BTreeSet::new(), seed)? else { break };
+            if !self.is_gone(&without_loss) {
                 // An earlier loss may have caused it, or with another seed, another bug with the same symptom.
-                Some(_) => return Ok(Conclusion::Unclear),
-                None => break,
+                return Ok(Conclusion::Unclear);
             }
             let Some(with_loss) = self.replay(loss, suspect.changes.clone(), seed)? else { break };
             suspect.pairs += 1;
-            if let Replayed::Shown(violation) = with_loss {
-                suspect.shown += 1;
-                suspect.violation = suspect.violation.or(violation.map(|violation| *violation));
+            // With another seed, other requests meet the damage.
+            let may_differ = self.accepts_similar || seed.is_some() && matches!(without_loss, Replayed::Gone);
+            let (violation, similar) = match with_loss {
+                Replayed::Shown(violation) => (violation, None),
+                Replayed::Similar { violation, headline } if may_differ => (violation, Some(headline)),
+                _ => continue,
+            };
+            if suspect.shown == 0 {
+                suspect.violation = violation.map(|violation| *violation);
+                suspect.similar = similar;
             }
+            suspect.shown += 1;
         }
         Ok(Conclusion::Suspect(Box::new(suspect)))
     }
@@ -187,7 +217,19 @@ impl<R: Replayer> Replays<'_, R> {
     }
 
     fn shows(&mut self, loss: &DataLoss, lost: BTreeSet<ChangeId>) -> Result<bool, R::Error> {
-        Ok(matches!(self.try_losing(loss, lost)?, Some(Replayed::Shown(_))))
+        Ok(match self.try_losing(loss, lost)? {
+            Some(Replayed::Shown(_)) => true,
+            Some(Replayed::Similar { .. }) => self.accepts_similar,
+            Some(Replayed::Gone | Replayed::Unclear) | None => false,
+        })
+    }
+
+    fn is_gone(&self, replayed: &Replayed) -> bool {
+        match replayed {
+            Replayed::Gone => true,
+            Replayed::Similar { .. } => !self.accepts_similar,
+            Replayed::Shown(_) | Replayed::Unclear => false,
+        }
     }
 
     /// Replays only if that leaves the time for the pairs.

@@ -6,6 +6,7 @@ pub mod as_text;
 pub mod crash;
 pub mod exit;
 pub mod generator;
+pub mod labels;
 pub mod log_rules;
 pub mod mask;
 pub mod nearest;

@@ -78,7 +78,14 @@ pub fn plain(line: &str) -> String {
     let first = parts.next();
     let others = parts.map(|part| part.split_once(|letter: char| letter.is_ascii_alphabetic()).map_or(part, |it| it.1));
     let letters = first.into_iter().chain(others).flat_map(str::chars);
-    letters.map(|letter| if letter.is_control() { ' ' } else { letter }).collect()
+    letters.map(|letter| if is_control(letter) { ' ' } else { letter }).collect()
+}
+
+/// Returns whether a character commands a terminal, or changes the direction of the text around it.
+#[doc(hidden)]
+pub fn is_control(letter: char) -> bool {
+    letter.is_control()
+        || matches!(letter, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
 /// Returns whether a word is the name of a day, a month or a time zone.

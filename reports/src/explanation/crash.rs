@@ -76,7 +76,12 @@ impl<'a> NodeRecords<'a> {
 impl Crash {
     /// Returns the fault whose loss replays have proved to be the cause.
     pub(super) fn proved_fault(&self) -> Option<&FaultEffect> {
-        self.replays.as_ref()?.cause_text.as_ref().and(self.incidents[self.focus].fault.as_ref())
+        self.replays
+            .as_ref()
+            .filter(|replays| !replays.is_of_other)?
+            .cause_text
+            .as_ref()
+            .and(self.incidents[self.focus].fault.as_ref())
     }
 
     /// Returns `None` if no data was lost before the violation, and none of its nodes had a restart or a disk fault.
@@ -89,10 +94,11 @@ impl Crash {
     ) -> Option<Crash> {
         let investigation =
             read_json::<Investigation>(&run.dir.cause()).ok().filter(|it| Some(&it.subject) == accusation);
-        let suspect = match investigation.as_ref().map(|it| &it.conclusion) {
+        let proved = match investigation.as_ref().map(|it| &it.conclusion) {
             Some(Conclusion::Suspect(suspect)) if suspect.is_proved() => Some(&**suspect),
             _ => None,
         };
+        let suspect = proved.filter(|suspect| replays::other_violation(suspect, violation).is_none());
         // The loss of one node can make another one fail.
         let nodes = run.lives.iter().map(|life| life.node.as_str());
         let losers =
@@ -138,12 +144,13 @@ impl Crash {
         }
         let has_ended = explained.node.as_ref().is_some_and(|node| node.has_ended);
         let last_step = || node.last_step(&incidents[focus], &steps).filter(|_| explained.cause.is_none() || has_ended);
+        let loser = proved.map(|suspect| NodeRecords::read(run, records, &suspect.node));
         Some(Crash {
             context: node.last_failure(explained.time, &steps).or_else(last_step),
             node: node.node.to_owned(),
             focus,
             steps,
-            replays: investigation.as_ref().map(|investigation| node.replays(investigation, violation)),
+            replays: investigation.as_ref().map(|it| loser.as_ref().unwrap_or(&node).replays(it, violation)),
             hints,
             subject: accusation.filter(|_| is_deterministic && has_loss).cloned(),
             incidents,

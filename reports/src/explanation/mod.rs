@@ -59,6 +59,7 @@ use whitewater_model::{
     checker::{Results, Violation, Witness, property::Property},
     exit::Exit,
     history::Operation,
+    labels::NodeLabels,
     shell::quote,
     store::{Certainty, RunDir, read_json},
     test::Test,
@@ -94,6 +95,8 @@ pub struct Explanation {
     parts: Reason,
     #[serde(skip)]
     exit: Exit,
+    #[serde(skip)]
+    pub(crate) labels: NodeLabels,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub violation: Option<ExplainedViolation>,
     /// The restarts and disk faults before the violation, if there were any.
@@ -152,6 +155,7 @@ impl Explanation {
             reason,
             parts: run.results.as_ref().map(|results| reason_of(results, &run.dir)).unwrap_or_default(),
             exit: run.results.as_ref().map_or(Exit::Unknown, Exit::of),
+            labels: run.labels.clone(),
             violation: None,
             crash: None,
             race: None,
@@ -204,7 +208,12 @@ impl Explanation {
         let mut explained = with_records(run, &moments(violation), |records| {
             let mut explained = ExplainedViolation::at_node(records, checker, violation, node, outage);
             explained.said = accusation.map(|it| violation::said(&it.origin, violation)).unwrap_or_default();
-            explained.node.iter_mut().for_each(|node| node.role = run.role_of(&node.name).map(str::to_owned));
+            if let Some((clue, line)) = accusation.and_then(|it| path::blamed(it, violation).into_iter().next())
+                && !explained.said.iter().chain([&violation.summary]).any(|shown| clue.is_named_in(shown))
+            {
+                explained.said.insert(0, line.trim().to_owned());
+            }
+            explained.node.iter_mut().for_each(|node| node.role = run.labels.role(&node.name).map(str::to_owned));
             let losses = Vec::from_iter(self.timeline.iter().flat_map(Paths::losses));
             self.needed.iter().for_each(|needed| explained.keep_faults(records, violation, needed, &losses, &direct));
             explained.begin_with_crashed_node(records);

@@ -15,6 +15,7 @@ use crate::{
     violations::failed_program,
     wrap::{COLUMNS, wrap},
 };
+use whitewater_model::labels::NodeLabels;
 
 const LINES_MAX: usize = 25;
 /// The column in which the text after a name begins.
@@ -36,21 +37,24 @@ pub struct CauseRow<'a> {
 impl Explanation {
     pub fn text(&self) -> String {
         let mut lines = Vec::new();
+        let labels = &self.labels;
+        let cause_row = |it: &CauseRow| row(it.name, &labels.apply(it.text), 8);
         let story = self.story.iter().flat_map(Story::lines);
         match (&self.violation, &self.moment, &self.proof) {
             (Some(violation), ..) => {
-                lines.extend(self::violation(violation));
+                lines.extend(self::violation(violation, labels));
                 let (causes, others): (Vec<_>, Vec<_>) = self.cause_rows().into_iter().partition(|row| row.is_cause);
-                lines.extend(causes.iter().flat_map(|it| row(it.name, it.text, 8)));
+                lines.extend(causes.iter().flat_map(cause_row));
                 lines.extend(story);
                 lines.push(String::new());
-                lines.extend(others.iter().flat_map(|it| row(it.name, it.text, 8)));
+                lines.extend(others.iter().flat_map(cause_row));
                 let direct =
                     self.timeline.iter().flat_map(|it| &it.thread).map(|it| it.faults.len()).find(|count| *count > 0);
                 lines.extend(faults(
                     &violation.faults,
                     no_faults(violation),
                     direct.unwrap_or(FAULTS_MAX).min(FAULTS_MAX),
+                    labels,
                 ));
                 lines.extend(needless(violation).iter().flat_map(|text| row("", text, 2)));
                 if self.needed.as_ref().is_some_and(|needed| needed.is_cut_short) {
@@ -58,12 +62,13 @@ impl Explanation {
                 }
                 lines.extend(self.certain.iter().flat_map(|text| row("certain", text, 4)));
             }
-            (_, Some(moment), _) => lines.extend(self::moment(moment)),
+            (_, Some(moment), _) => lines.extend(self::moment(moment, labels)),
             (.., Some(proof)) => {
-                lines.extend(verdict::text(self.verdict, &self.parts, self.exit, COLUMNS).lines().map(str::to_owned));
+                let reason = labels.apply_to_reason(self.parts.clone());
+                lines.extend(verdict::text(self.verdict, &reason, self.exit, COLUMNS).lines().map(str::to_owned));
                 lines.extend(story);
                 lines.push(String::new());
-                lines.extend(self.cause_rows().iter().flat_map(|it| row(it.name, it.text, 8)));
+                lines.extend(self.cause_rows().iter().flat_map(cause_row));
                 lines.extend(self::proof(proof));
             }
             _ => {}
@@ -137,14 +142,14 @@ fn joined(lines: impl IntoIterator<Item = String>) -> String {
     lines.into_iter().map(|line| format!("{}\n", line.trim_end())).collect()
 }
 
-fn violation(violation: &ExplainedViolation) -> Vec<String> {
+fn violation(violation: &ExplainedViolation, labels: &NodeLabels) -> Vec<String> {
     let time = violation.time.map(|time| format!(" at {}", at(time))).unwrap_or_default();
     let key = violation.key.as_ref().map(|key| format!(", on {key}")).unwrap_or_default();
     let mut lines = match failed_program(&violation.property) {
         Some(program) => row("failed", &format!("{program}{time}"), 1),
         None => row("violated", &format!("{}{time}{key}", violation.property), 1),
     };
-    lines.extend(row("", &violation.summary, 5));
+    lines.extend(row("", &labels.apply(&violation.summary), 5));
     let said = violation.said.iter().zip(["it said"].into_iter().chain(std::iter::repeat("")));
     lines.extend(said.flat_map(|(line, name)| row(name, line, 3)).take(SAID_MAX));
     match (&violation.outage, &violation.node) {
@@ -222,38 +227,39 @@ pub fn describe_fault(fault: &FaultEffect) -> String {
 }
 
 /// Lists at most `most` faults. `none` is the text if there are none.
-fn faults(faults: &[FaultEffect], none: &str, most: usize) -> Vec<String> {
+fn faults(faults: &[FaultEffect], none: &str, most: usize, labels: &NodeLabels) -> Vec<String> {
     if faults.is_empty() {
         return row("faults", none, 1);
     }
     let (told, others) = faults.split_at(faults.len().min(most));
     let names = ["faults"].into_iter().chain(std::iter::repeat(""));
     let mut lines: Vec<String> =
-        told.iter().zip(names).flat_map(|(fault, name)| row(name, &describe_fault(fault), 2)).collect();
+        told.iter().zip(names).flat_map(|(fault, name)| row(name, &labels.apply(&describe_fault(fault)), 2)).collect();
     if !others.is_empty() {
         lines.extend(row("", &format!("and {} more", others.len()), 1));
     }
     lines
 }
 
-fn moment(moment: &Moment) -> Vec<String> {
+fn moment(moment: &Moment, labels: &NodeLabels) -> Vec<String> {
     let mut lines = row("time", &at(moment.time), 1);
     // A line for each node and three others must remain.
     let most = (LINES_MAX.saturating_sub(moment.nodes.len() + 5) / 2).max(1);
-    lines.extend(faults(&moment.faults, "none was in force", most));
+    lines.extend(faults(&moment.faults, "none was in force", most, labels));
     lines.push(String::new());
     if moment.nodes.is_empty() {
         lines.push("The states of the nodes were not recorded.".to_owned());
         return lines;
     }
+    let width = moment.nodes.iter().map(|node| labels.label(&node.name).len() + 1).fold(BESIDE, usize::max);
     let cells = |name: &str, role: &str, [term, commit, last]: [String; 3]| {
-        format!("{name:<BESIDE$}{role:<24}{term:>8}{commit:>14}{last:>16}")
+        format!("{name:<width$}{role:<24}{term:>8}{commit:>14}{last:>16}")
     };
     lines.push(cells("node", "role", ["term", "commit index", "last entry"].map(str::to_owned)));
     for node in &moment.nodes {
         let NodeState { term, commit, last, .. } = node.state;
         let known = [(term > 0).then(|| count(term)), commit.map(count), last.map(|last| last.to_string())];
-        lines.push(cells(&node.name, &role(&node.state), known.map(|cell| cell.unwrap_or("–".into()))));
+        lines.push(cells(&labels.label(&node.name), &role(&node.state), known.map(|cell| cell.unwrap_or("–".into()))));
     }
     lines
 }

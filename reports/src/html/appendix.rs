@@ -81,7 +81,7 @@ pub fn warnings(run: &Run) -> Markup {
     let all: Vec<&String> = of_run.chain(&run.notes).collect();
     html! {
         @if !all.is_empty() {
-            section #warnings { h2 { "Warnings" } ul { @for warning in all { li { (super::prose(warning)) } } } }
+            section #warnings { h2 { "Warnings" } ul { @for warning in all { li { (super::prose(&run.labels.apply(warning))) } } } }
         }
     }
 }

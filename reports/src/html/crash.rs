@@ -5,7 +5,10 @@ use crate::{
     text::at_exactly,
 };
 use maud::{Markup, html};
-use whitewater_model::disk::{FileOperation, RecordedCall};
+use whitewater_model::{
+    disk::{FileOperation, RecordedCall},
+    labels::NodeLabels,
+};
 
 /// The sizes of the picture, in pixels: the names of the files, a step, a file, and the rows above and below the files.
 const NAMES_WIDTH: usize = 230;
@@ -16,18 +19,19 @@ const NAME_LETTERS: usize = 28;
 /// The number of frames of a central step that are not folded.
 const FRAMES_MAX: usize = 6;
 
-pub fn section(crash: &Crash) -> Markup {
+pub fn section(crash: &Crash, labels: &NodeLabels) -> Markup {
+    let node = &labels.label(&crash.node);
     html! {
         section #crash {
-            h2 { "What happened to " (crash.node) " and its files" }
+            h2 { "What happened to " (node) " and its files" }
             @if !crash.steps.is_empty() {
-                div.scroll { (picture(&crash.steps)) }
+                div.scroll { (picture(&crash.steps, node)) }
                 p.hint { "The steps are in their order, but not to scale. Those with a dashed outline were lost, or did not succeed. Filled ones among them are the proved cause." }
-                (table(&crash.steps))
+                (table(&crash.steps, node))
             }
             @for hint in &crash.hints { p.hint { (super::prose(hint)) } }
             h3 { "Restarts and disk faults before the violation" }
-            @for (position, it) in crash.incidents.iter().enumerate() { (incident(it, &crash.node, position == crash.focus)) }
+            @for (position, it) in crash.incidents.iter().enumerate() { (incident(it, node, position == crash.focus)) }
         }
     }
 }
@@ -58,14 +62,14 @@ fn class(step: &Step) -> &'static str {
     }
 }
 
-fn table(steps: &[Step]) -> Markup {
+fn table(steps: &[Step], node: &str) -> Markup {
     html! {
         div.scroll { table.steps {
             thead { tr { th.number { "Step" } th.number { "Time" } th { "What happened" } th { "Where" } } }
             tbody { @for (position, step) in steps.iter().enumerate() { tr class=(class(step)) {
                 td.number { (position + 1) }
                 td.number { @if step.kind == StepKind::Gap { "…" } @else { (at_exactly(step.time)) } }
-                td { @if let Some(mark) = step.mark { b { (mark.word()) ": " } } (step.text) }
+                td.fact { (step.told(node).text) }
                 td { (frames(step)) }
             } } }
         } }
@@ -86,7 +90,7 @@ fn frames(step: &Step) -> Markup {
 }
 
 /// Draws a row for each file, and a column for each step.
-fn picture(steps: &[Step]) -> Markup {
+fn picture(steps: &[Step], node: &str) -> Markup {
     // Each file is named after its last operation.
     let mut files: Vec<&FileOperation> = Vec::new();
     for operation in steps.iter().flat_map(|step| &step.operation) {
@@ -107,7 +111,7 @@ fn picture(steps: &[Step]) -> Markup {
             @for (position, step) in steps.iter().enumerate() {
                 @let x = NAMES_WIDTH + position * STEP_WIDTH + STEP_WIDTH / 2;
                 g class=(class(step)) {
-                    title { (step.text) }
+                    title { (step.told(node).text) }
                     text.number x=(x) y="12" { (position + 1) }
                     @match (&step.operation, step.kind) {
                         (Some(operation), _) => {

@@ -61,12 +61,12 @@ struct FaultData<'a> {
     name: &'a str,
     label: String,
     color: String,
-    windows: Vec<(u64, u64, &'a str, &'a str)>,
+    windows: Vec<(u64, u64, String, &'a str)>,
 }
 
 #[derive(Serialize)]
 struct LaneData<'a> {
-    node: &'a str,
+    node: String,
     /// The start, the end, the position of the state in `states`, and the term.
     spans: Vec<(u64, u64, usize, u64)>,
     paused: Vec<(u64, u64)>,
@@ -134,7 +134,7 @@ fn data<'a>(run: &'a Run, records: &Records, lines: &'a [NodeLines]) -> Data<'a>
             .iter()
             .map(|stretch| (unit(stretch.start), unit(stretch.end), stretch.service == Service::Served))
             .collect(),
-        faults: FaultRow::of(&run.faults, run.end).into_iter().map(fault).collect(),
+        faults: FaultRow::of(&run.faults, run.end).into_iter().map(|row| fault(run, row)).collect(),
         states: State::ALL
             .iter()
             .map(|&state| Named { name: state.name(), color: palette::state(state).hex() })
@@ -148,10 +148,10 @@ pub fn unit(ns: u64) -> u64 {
     ns / UNIT
 }
 
-fn fault(row: FaultRow<'_>) -> FaultData<'_> {
+fn fault<'a>(run: &Run, row: FaultRow<'a>) -> FaultData<'a> {
     let windows = row.windows.iter().map(|window| {
         let fault = window.fault;
-        (unit(window.start), unit(window.end), in_row(fault), fault.evidence.note.as_str())
+        (unit(window.start), unit(window.end), run.labels.apply(in_row(fault)), fault.evidence.note.as_str())
     });
     FaultData { name: row.nemesis, label: row.label(), color: row.color.hex(), windows: windows.collect() }
 }
@@ -163,7 +163,7 @@ fn lane<'a>(run: &Run, records: &Records, lane: &'a Lane, lines: &'a NodeLines) 
     let log = records.logs.iter().find(|log| log.node == lane.node).map(log).unwrap_or_default();
     let sent = lines.sent.iter().map(|line| (unit(line.time), line.text.as_str()));
     LaneData {
-        node: &lane.node,
+        node: run.labels.label(&lane.node),
         spans: spans.collect(),
         paused: paused.collect(),
         log,

@@ -71,7 +71,7 @@ pub fn faults(run: &Run) -> Markup {
                 @if !left.is_empty() { p { "Left broken in the end: " (left) "." } }
                 details open[has_doubt] {
                     summary { "The evidence of each fault (" (count(run.faults.len() as u64)) ")" }
-                    (fault_table(&run.faults))
+                    (fault_table(run))
                     @for family in families.iter().filter(|it| !it.evidence().is_empty()) { p.hint { (family.nemesis) " in all: " (family.evidence()) } }
                     @let cost = proxies(run.results.as_ref().and_then(|results| results.proxies));
                     @if !cost.is_empty() { p.hint { "The proxies through which the nodes reach each other " (cost) "." } }
@@ -81,7 +81,7 @@ pub fn faults(run: &Run) -> Markup {
     }
 }
 
-fn fault_table(faults: &[Fault]) -> Markup {
+fn fault_table(Run { faults, labels, .. }: &Run) -> Markup {
     html! {
         div.scroll { table {
             thead { tr { th.number { "Began" } th.number { "Lasted" } th { "Fault" } th { "Target" } th { "Effect" } th { "Evidence" } } }
@@ -91,7 +91,7 @@ fn fault_table(faults: &[Fault]) -> Markup {
                 td { @if fault.summary.starts_with(&fault.nemesis) { (fault.summary) }
                     @else { (fault.nemesis) @if fault.kind != fault.nemesis { " " (fault.kind) } br; code { (fault.summary) } }
                     @if !fault.parameters.is_empty() { br; small { (parameters(fault)) } } }
-                td { (fault.target) @if !fault.nodes.is_empty() { br; small { (fault.nodes.join(" ")) } } }
+                td { (fault.target) @if !fault.nodes.is_empty() { br; small { (labels.apply(&fault.nodes.join(" "))) } } }
                 (effect(fault.evidence.effect))
                 td { (super::prose(&fault.evidence.note)) (numbers(fault.evidence.numbers.iter().collect())) }
             } } }

@@ -10,6 +10,7 @@ use crate::{
     wrap::options,
 };
 use maud::{Markup, html};
+use whitewater_model::labels::NodeLabels;
 
 /// The greatest number of faults that are listed.
 const FAULTS_MAX: usize = 4;
@@ -29,7 +30,7 @@ pub fn conclusion(explanation: &Explanation) -> Markup {
 
 pub fn rows(explanation: &Explanation) -> Markup {
     html! {
-        @match &explanation.violation { Some(violation) => (faults(violation)), None => (causes(explanation)) }
+        @match &explanation.violation { Some(violation) => (faults(violation, &explanation.labels)), None => (causes(explanation)) }
         @if let Some(certain) = &explanation.certain { dt { "Certain" } dd { (prose(certain)) } }
         @if let Some(proof) = &explanation.proof { (self::proof(proof)) }
         @if !explanation.commands.is_empty() {
@@ -43,6 +44,7 @@ pub fn causes(explanation: &Explanation) -> Markup {
     html! {
         @for CauseRow { name, text, is_cause } in explanation.cause_rows() {
             dt { @if let Some((first, rest)) = name.split_at_checked(1) { (first.to_uppercase()) (rest) } }
+            @let text = &explanation.labels.apply(text);
             dd { @if is_cause { strong { (prose(text)) } } @else { (prose(text)) } }
         }
     }
@@ -72,11 +74,11 @@ pub fn circumstances(violation: &ExplainedViolation) -> Markup {
     }
 }
 
-fn faults(violation: &ExplainedViolation) -> Markup {
+fn faults(violation: &ExplainedViolation, labels: &NodeLabels) -> Markup {
     html! {
         dt { "Faults" }
         dd { @if violation.faults.is_empty() { (no_faults(violation)) }
-            @for fault in violation.faults.iter().take(FAULTS_MAX) { div { (describe_fault(fault)) } }
+            @for fault in violation.faults.iter().take(FAULTS_MAX) { div { (labels.apply(&describe_fault(fault))) } }
             @if violation.faults.len() > FAULTS_MAX { div { "and " (violation.faults.len() - FAULTS_MAX) " more" } }
             @if let Some(text) = needless(violation) { div { (text) } } }
     }

@@ -43,7 +43,7 @@ pub fn section(run: &Run, output: &Output, nearby: &[Happening], violation: Opti
         section #happenings {
             h2 { "All nodes on one timeline" }
             form.scripted hidden {
-                label { "Node " select name="node" { option value="" { "any" } @for node in nodes { option { (node) } } } }
+                label { "Node " select name="node" { option value="" { "any" } @for node in nodes { option { (run.labels.label(node)) } } } }
                 label { "Contains " input name="text" size="18"; }
                 @for category in categories {
                     @let is_shown = category <= Category::Output || output.lines.is_empty();
@@ -53,7 +53,7 @@ pub fn section(run: &Run, output: &Output, nearby: &[Happening], violation: Opti
             div.rows tabindex="0" role="region" aria-label="Timeline" { table { tbody { @for row in rows {
                 tr class=(name(row.category)) {
                     td { @if row.time == 0 { "set-up" } @else { (at_exactly(row.time)) } }
-                    td { (row.node) } td { (row.source) } td { (row.text) }
+                    td { (run.labels.label(&row.node)) } td { (row.source) } td { (row.text) }
                 }
             } } } }
             p.hint {
@@ -95,7 +95,7 @@ fn faults(run: &Run, moment: u64) -> Vec<Happening> {
             category: Category::Fault,
             node: String::new(),
             source: edge.to_owned(),
-            text: named(fault),
+            text: run.labels.apply(&named(fault)),
         })
     });
     rows.collect()

@@ -108,7 +108,7 @@ fn page(run: &Run, records: &Records) -> Markup {
         main {
             (masthead(run, &headline, explanation.as_ref().filter(|_| explained.is_some())))
             @if has_witness { (proof) (story) } @else { (story) (proof) }
-            @if let Some(crash) = explanation.as_ref().and_then(|it| it.crash.as_ref()) { (crash::section(crash)) }
+            @if let Some(crash) = explanation.as_ref().and_then(|it| it.crash.as_ref()) { (crash::section(crash, &run.labels)) }
             (charts(run, records, lines))
             (about(run, explanation.as_ref()))
             @if let Some(timeline) = timeline { (path::section("path", timeline, records.nodes)) }
@@ -158,6 +158,7 @@ fn masthead(run: &Run, headline: &Headline, explanation: Option<&Explanation>) -
     let tone = Ink::from(headline.tone).class();
     let reason =
         run.results.as_ref().map_or_else(|| Reason::new(&headline.reason), |results| reason_of(results, &run.dir));
+    let reason = run.labels.apply_to_reason(reason);
     let warnings = run.notes.len() + run.results.as_ref().map_or(0, |results| results.warnings.len());
     html! {
         header class={ "masthead " (tone) } {

@@ -31,7 +31,7 @@ pub fn table(run: &Run, records: &Records, lines: &[NodeLines]) -> Markup {
                         th { "Last lines of its log" } } }
                     tbody { @for (lane, lines) in run.lanes.iter().zip(lines) { tr {
                         @let state = records.state(&lane.node, time);
-                        th scope="row" { (lane.node) }
+                        th scope="row" { (run.labels.label(&lane.node)) }
                         td { @match &state { Some(state) => { (state.role.name()) @if state.is_paused { ", stopped" } }, None => "–" } }
                         td.number { (known(state.map(|state| state.term).filter(|term| *term > 0))) }
                         td.number { (known(state.and_then(|state| state.commit))) }

@@ -177,7 +177,7 @@ impl Drawing<'_> {
         let (drawn, bottom) = self.marks(node, marks);
         let markup = html! {
             line.lane x1="0" x2=(self.axis.right) y1=(top) y2=(top) {}
-            (name(if node.is_empty() { "unknown" } else { node }, self.axis.left, roles + 12.0))
+            (name(&self.run.labels.label(if node.is_empty() { "unknown" } else { node }), self.axis.left, roles + 12.0))
             @if let Some(lane) = lane { (self.roles(lane, roles)) }
             @if has_log { (self.commits(node, commits + 10.0)) }
             (drawn)

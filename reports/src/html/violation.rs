@@ -61,7 +61,7 @@ fn shown(run: &Run, (position, checker, violation): Found, reason: &str) -> Mark
             article.violation id=(anchor(position)) { (one(run, checker, violation, reason.contains(&violation.summary))) }
         } @else {
             details.violation id=(anchor(position)) {
-                summary { (title(&violation.property)) @if let Some(time) = violation.time { " at " (at(time)) } ": " (prose(&violation.summary)) }
+                summary { (title(&violation.property)) @if let Some(time) = violation.time { " at " (at(time)) } ": " (prose(&run.labels.apply(&violation.summary))) }
                 (one(run, checker, violation, true))
             }
         }
@@ -81,7 +81,7 @@ fn one(run: &Run, checker: &str, violation: &Violation, is_summary_shown: bool) 
     html! {
         h3 { "✗ " (title(&violation.property)) " " small { "found by " (checker)
             @if let Some(time) = violation.time { ", at " (at(time)) } } }
-        @if !is_summary_shown { p.accusation { (prose(&violation.summary)) } }
+        @if !is_summary_shown { p.accusation { (prose(&run.labels.apply(&violation.summary))) } }
         @match sentences {
             [] => {}
             [only] => { p { (prose(only)) } }
@@ -120,7 +120,7 @@ fn operation_table(run: &Run, operations: &[WitnessOperation]) -> Markup {
                 td.number { (at_exactly(operation.start)) }
                 td.number { @match operation.end { Some(end) => (at_exactly(end)), None => "never" } }
                 td.number { @match operation.end { Some(end) => (between(operation.start, end)), None => "–" } }
-                td { (operation.node.as_deref().unwrap_or("–")) }
+                td { (run.labels.label(operation.node.as_deref().unwrap_or("–"))) }
             } } }
         } }
         @if operations.len() > ROWS { p.hint { (operations.len() - ROWS) " more operations are in results.json." } }

@@ -31,7 +31,9 @@ pub fn draw(run: &Run, path: &Path) -> Result<bool, PictureError> {
         frame.faults(canvas)?;
         for (position, lane) in run.lanes.iter().enumerate() {
             let top = frame.top + 8.0 + position as f64 * LANE + (LANE - BAR) / 2.0 - 4.0;
-            canvas.text(&lane.node, (LEFT - 8.0, top + BAR / 2.0), 12.0, INK, Align::Right)?;
+            let label = run.labels.label(&lane.node);
+            let label = canvas.fitting(&label, 12.0, LEFT - 10.0).unwrap_or(label);
+            canvas.text(&label, (LEFT - 8.0, top + BAR / 2.0), 12.0, INK, Align::Right)?;
             bars(canvas, &frame, lane, top)?;
             terms(canvas, &frame, lane, top)?;
         }

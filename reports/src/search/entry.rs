@@ -7,6 +7,7 @@ use crate::{
 use std::{collections::BTreeSet, path::Path};
 use whitewater_model::{
     checker::Results,
+    labels::NodeLabels,
     store::{RunDir, read_json},
 };
 use whitewater_search::search::{Case, Finding};
@@ -97,10 +98,11 @@ impl Member<'_> {
         let kinds = Vec::from_iter(BTreeSet::from_iter(faults.iter().map(|fault| fault.nemesis.clone())));
         let number = plural(faults.len() as u64, "fault", "faults");
         let doubt = if self.finding.is_shrunk || faults.len() == 1 { "" } else { "; it may not need them all" };
-        Some(match faults.len() {
+        let words = match faults.len() {
             0 => "without a fault".to_owned(),
             1..=FAULTS_MAX => format!("after {number}: {}{doubt}", Vec::from_iter(faults.iter().map(named)).join("; ")),
             _ => format!("after {number} ({}){doubt}", listed(&kinds)),
-        })
+        };
+        Some(NodeLabels::read(&self.run(search)).apply(&words))
     }
 }

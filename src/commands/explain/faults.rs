@@ -1,13 +1,12 @@
 //! Runs the replays with which `explain` finds the faults that a violation does not need.
 
-use super::replays::Replays;
+use super::{occurrence::Occurrence, replays::Replays};
 use crate::Failure;
 use std::time::Instant;
 use whitewater_engine::{nemesis::PlannedFault, simulation::Simulated};
 use whitewater_model::{
-    checker::{Results, Witness},
     exit::Exit,
-    store::{RunDir, read_json, replace_json},
+    store::{read_json, replace_json},
     verdict::{Accusation, Evidence},
 };
 use whitewater_search::shrink::NeededFaults;
@@ -20,13 +19,12 @@ pub fn find_needed(replays: &Replays, subject: &Accusation) -> Result<(), Failur
     let Replays { run, results, .. } = replays;
     let until = subject.time.unwrap_or(u64::MAX);
     let begun = results.faults.iter().filter(|fault| fault.started.is_some_and(|start| start <= until));
-    let own = starts(run, results, |it| it == subject);
+    let own = Occurrence::of(subject, results, &Evidence::read(run, results));
     // Other faults may cause the same bug at another time, and would be taken for the cause of this violation.
     let tolerance = replays.test.fail_over().as_nanos() as u64 / 2;
-    let is_same = |start: &u64| own.iter().any(|own| own.abs_diff(*start) <= tolerance);
-    // The same bug may hit another order or job, under other faults.
-    let clue = |it: &Accusation| reports::Clue::of_failure(it).into_iter().next();
-    let is_subject = |it: &Accusation| it.is_same_bug(subject) && clue(it) == clue(subject);
+    let is_same = |it: Occurrence| {
+        it.accusation.is_same_bug(subject) && it.clue() == own.clue() && it.start().abs_diff(own.start()) <= tolerance
+    };
     eprintln!("trying the run with fewer faults");
     let deadline = Instant::now() + replays.budget / SHARE;
     let replay = |change: &str, faults: &[PlannedFault]| {
@@ -37,7 +35,8 @@ pub fn find_needed(replays: &Replays, subject: &Accusation) -> Result<(), Failur
             Ok(None) => return Ok(None),
             Ok(Some(replay)) => {
                 let results = read_json(&replay.run.results()).map_err(Failure::trouble)?;
-                starts(&replay.run, &results, is_subject).iter().any(is_same)
+                let evidence = Evidence::read(&replay.run, &results);
+                evidence.accusations.iter().any(|it| is_same(Occurrence::of(it, &results, &evidence)))
             }
             // The runner refuses some parts of a schedule.
             Err(failure) if failure.exit == Exit::BadInput => false,
@@ -49,17 +48,4 @@ pub fn find_needed(replays: &Replays, subject: &Accusation) -> Result<(), Failur
     let needed = NeededFaults::find(subject, &replays.faults, &begun.map(|fault| fault.id).collect(), replay)?;
     let path = run.needed_faults();
     replace_json(&path, &needed).map_err(|error| Failure::trouble(format!("{}: {error}", path.display())))
-}
-
-/// Returns when the witness of each chosen violation begins. Final reads show all losses at the same time.
-fn starts(run: &RunDir, results: &Results, is_chosen: impl Fn(&Accusation) -> bool) -> Vec<u64> {
-    let evidence = Evidence::read(run, results);
-    let all =
-        results.checkers.iter().flat_map(|(checker, result)| result.violations.iter().map(move |it| (checker, it)));
-    let chosen = all.filter(|(checker, violation)| evidence.find(checker, violation).is_some_and(&is_chosen));
-    let starts = chosen.map(|(_, violation)| match &violation.witness {
-        Witness::Operations { operations, .. } => operations.iter().map(|operation| operation.start).min(),
-        _ => violation.time,
-    });
-    starts.map(Option::unwrap_or_default).collect()
 }

@@ -1,6 +1,6 @@
 //! Runs the replays with which `explain` finds the lost changes that cause a violation.
 
-use super::replays::Replays;
+use super::{occurrence::Occurrence, replays::Replays};
 use crate::{Failure, exit::Exit};
 use std::time::Instant;
 use whitewater_engine::simulation::{Record, Simulated};
@@ -30,7 +30,8 @@ pub fn find_cause(replays: &Replays, subject: &Accusation) -> Result<(), Failure
 
     eprintln!("replaying the run with lost changes kept, for at most {}", whitewater_model::span::Span(replays.budget));
     let original = Evidence::read(run, results);
-    let mut simulations = Simulations { replays, begun: Instant::now(), count: 0, subject, original };
+    let own = Occurrence::of(subject, results, &original);
+    let mut simulations = Simulations { replays, begun: Instant::now(), count: 0, own, original };
     let investigation = investigate(subject, &losses, &mut simulations)?;
     replace_json(&run.cause(), &investigation)
         .map_err(|error| Failure::trouble(format!("{}: {error}", run.cause().display())))
@@ -40,7 +41,7 @@ struct Simulations<'a> {
     replays: &'a Replays,
     begun: Instant,
     count: u32,
-    subject: &'a Accusation,
+    own: Occurrence<'a>,
     original: Evidence,
 }
 
@@ -69,10 +70,16 @@ impl Simulations<'_> {
     fn judge(&self, run: &RunDir, results: &Results) -> Replayed {
         let evidence = Evidence::read(run, results);
         let standing = evidence.standing();
-        if let Some(shown) = standing.iter().find(|it| it.is_same_bug(self.subject)) {
-            let mut listed = results.checkers.get(&shown.checker).into_iter().flat_map(|result| &result.violations);
-            let violation = listed.find(|it| evidence.find(&shown.checker, it) == Some(shown));
-            return Replayed::Shown(violation.cloned().map(Box::new));
+        let own = &self.own;
+        let of_bug = standing.iter().filter(|it| it.is_same_bug(own.accusation));
+        let of_bug = Vec::from_iter(of_bug.map(|it| Occurrence::of(it, results, &evidence)));
+        if let Some(same) =
+            of_bug.iter().find(|it| it.clue() == own.clue() && it.first_operation() == own.first_operation())
+        {
+            return Replayed::Shown(same.violation.cloned().map(Box::new));
+        }
+        if let Some(Occurrence { accusation, violation }) = of_bug.first() {
+            return Replayed::Similar { violation: violation.cloned().map(Box::new), headline: accusation.headline() };
         }
         let is_new = |it: &&Accusation| !self.original.accusations.iter().any(|known| known.is_same_bug(it));
         let is_judged = matches!(Exit::of(results), Exit::Valid | Exit::Nothing | Exit::Gate | Exit::Violation);
@@ -88,6 +95,7 @@ impl Simulations<'_> {
         let seed = if keeping.seed.is_some() { ", another seed" } else { "" };
         let result = match replayed {
             Replayed::Shown(_) => "the violation is there",
+            Replayed::Similar { .. } => "a similar violation is there",
             Replayed::Gone => "the violation is gone",
             Replayed::Unclear => "another failure",
         };

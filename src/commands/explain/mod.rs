@@ -2,6 +2,7 @@
 
 mod faults;
 mod losses;
+mod occurrence;
 mod pauses;
 mod replays;
 mod timeline;

@@ -8,13 +8,13 @@ struct MadeUp<F> {
     replays_left: usize,
 }
 
-impl<F: Fn(&Keeping) -> bool> Replayer for MadeUp<F> {
+impl<F: Fn(&Keeping) -> Replayed> Replayer for MadeUp<F> {
     type Error = ();
 
     fn replay(&mut self, keeping: &Keeping) -> Result<Option<Replayed>, ()> {
         let Some(left) = self.replays_left.checked_sub(1) else { return Ok(None) };
         self.replays_left = left;
-        Ok(Some(if (self.shows)(keeping) { Replayed::Shown(None) } else { Replayed::Gone }))
+        Ok(Some((self.shows)(keeping)))
     }
 
     fn has_time_for(&self, replays: usize) -> bool {
@@ -31,8 +31,12 @@ fn loses(keeping: &Keeping, time: u64, number: u64) -> bool {
     time < keeping.time || time == keeping.time && keeping.lost.contains(&change(number))
 }
 
-/// Investigates losses at the times 0 to 4.
 fn conclusion(replays_left: usize, shows: impl Fn(&Keeping) -> bool) -> Conclusion {
+    investigated(replays_left, |keeping| if shows(keeping) { Replayed::Shown(None) } else { Replayed::Gone })
+}
+
+/// Investigates losses at the times 0 to 4.
+fn investigated(replays_left: usize, shows: impl Fn(&Keeping) -> Replayed) -> Conclusion {
     let changes = Vec::from_iter((0..30).map(|number| LostChange {
         id: change(number),
         path: String::new(),
@@ -87,4 +91,23 @@ fn with_little_time_a_larger_set_is_proved() {
     let found = suspect(10, |keeping| loses(keeping, 3, 9));
     assert!(found.is_proved() && !found.is_smallest && found.changes.contains(&change(9)), "{found:?}");
     assert_eq!(conclusion(0, |_| true), Conclusion::OutOfTime);
+}
+
+#[test]
+fn the_cause_of_a_similar_violation_is_told_only_if_the_very_one_never_returns() {
+    // No replay loses anything at the time 9.
+    for (own_time, time, number, similar) in [(1, 1, 4, None), (3, 3, 4, None), (9, 1, 29, Some("other"))] {
+        let conclusion = investigated(100, |keeping| {
+            if loses(keeping, own_time, 4) {
+                Replayed::Shown(None)
+            } else if loses(keeping, 1, 29) {
+                Replayed::Similar { violation: None, headline: "other".to_owned() }
+            } else {
+                Replayed::Gone
+            }
+        });
+        let Conclusion::Suspect(found) = conclusion else { panic!("{conclusion:?}") };
+        assert!(found.is_proved(), "{found:?}");
+        assert_eq!((found.time, found.changes, found.similar.as_deref()), (time, [change(number)].into(), similar));
+    }
 }

@@ -1,6 +1,8 @@
 //! Turns a message into the text that a developer would recognise. It leaves out the framing of HTTP, Redis and PostgreSQL, and
 //! all bytes that are not text.
 
+use whitewater_model::mask::is_control;
+
 /// Ends a text that lacks the end of its message.
 pub const CUT: &str = "…";
 const BYTES_MAX: usize = 2048;
@@ -28,7 +30,7 @@ pub fn readable(bytes: &[u8]) -> String {
 }
 
 fn is_binary(letter: char) -> bool {
-    letter == char::REPLACEMENT_CHARACTER || letter.is_control() && !letter.is_ascii_whitespace()
+    letter == char::REPLACEMENT_CHARACTER || is_control(letter) && !letter.is_ascii_whitespace()
 }
 
 fn words(text: &str, length_min: usize) -> String {
@@ -107,6 +109,8 @@ mod tests {
             (b"\x08\x01Z\x12\x06job-17\xff", "job-17"),
             (br#"{"id": 7, "to": "a"}"#, "{id:7, to:a}"),
             (b"*3\r\n$2\r\n$5\r\n$1\r\n\x01\r\n$6\r\njob-1", "$5 (binary) job-1…"),
+            ("left\u{202e}right".as_bytes(), "left right"),
+            (b"GET / HTTP/1.1\r\nCookie: secret\r\nX-Request: job-7\r\n\r\n", "GET / X-Request: job-7"),
             (b"ok\n", "ok"),
         ] {
             assert_eq!(readable(bytes), text);

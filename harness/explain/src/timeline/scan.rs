@@ -35,6 +35,8 @@ pub struct Found {
     /// The place in the flow or in the file.
     pub range: Range<u64>,
     pub excerpt: String,
+    /// The byte before it and the one after it, as far as they are known.
+    pub neighbours: [Option<u8>; 2],
 }
 
 impl Scanner {
@@ -82,6 +84,7 @@ impl Scanner {
                     subject: *subject,
                     range: offset..offset + length as u64,
                     excerpt: excerpt(&all[shown]),
+                    neighbours: [all[..start].last().copied(), all.get(start + length).copied()],
                 });
                 from = start + 1;
             }

@@ -1,7 +1,7 @@
 //! Tells the result of the replays in which lost changes were kept.
 
 use super::{NodeRecords, step::describe};
-use crate::text::{at, listed, plural};
+use crate::text::{at, clip, listed, plural};
 use serde::Serialize;
 use std::collections::BTreeSet;
 use whitewater_explain::cause::{Conclusion, Investigation, Suspect};
@@ -12,6 +12,7 @@ use whitewater_model::{
 
 /// The greatest number of changes that the text names.
 const NAMED_MAX: usize = 2;
+const HEADLINE_LETTERS: usize = 140;
 
 #[derive(Clone, Debug, Serialize)]
 pub struct Replays {
@@ -24,7 +25,7 @@ pub struct Replays {
     pub text: String,
     /// Whether more time could tell more.
     pub is_cut_short: bool,
-    /// Whether the cause was proved for a violation among other operations.
+    /// Whether the cause was proved for a violation on other data.
     #[serde(skip)]
     pub is_of_other: bool,
 }
@@ -141,8 +142,15 @@ impl NodeRecords<'_> {
     }
 }
 
-/// Replays look for any violation of the same kind, and a run with several losses may have one for each.
-fn other_violation(suspect: &Suspect, violation: &Violation) -> Option<String> {
+/// Returns a sentence if the proof is about another violation of the same kind. A run may have one for each lost change.
+pub(super) fn other_violation(suspect: &Suspect, violation: &Violation) -> Option<String> {
+    if let Some(headline) = &suspect.similar {
+        let headline = clip(headline, HEADLINE_LETTERS).replace('`', "'");
+        return Some(format!(
+            " With that loss, a replay has `{headline}`. This run's failure may come from another lost change."
+        ));
+    }
+    // A stored investigation may have only the witness.
     match (&suspect.violation.as_ref()?.witness, &violation.witness) {
         (Witness::Operations { key: proved, .. }, Witness::Operations { key, .. }) if proved != key => Some(format!(
             " That causes such a violation on {proved}; the one on {key} may come from another lost change."

@@ -81,7 +81,7 @@ impl Mark {
 
 impl Step {
     /// Returns it as a step of a story.
-    pub(in crate::explanation) fn told(&self, node: &str) -> PathStep {
+    pub(crate) fn told(&self, node: &str) -> PathStep {
         let text = self.text.clone();
         let fact = match self.kind {
             StepKind::Operation => Fact::FileCall { node: node.to_owned(), call: text, mark: self.mark },

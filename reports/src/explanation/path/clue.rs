@@ -1,11 +1,12 @@
 //! Finds the IDs in the words of a failure, such as `job-17`, or the 7 of `order 7 was charged 2 times`.
 
+use super::blame::blamed;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use whitewater_explain::timeline::CUT;
-use whitewater_model::verdict::{Accusation, PROCESSES};
+use whitewater_model::{checker::Violation, verdict::Accusation};
 
-const CLUES_MAX: usize = 4;
+pub(super) const CLUES_MAX: usize = 4;
 const LETTERS_MAX: usize = 80;
 /// A number with fewer digits may be in any message by chance.
 const UNIQUE_DIGITS: usize = 6;
@@ -25,13 +26,9 @@ impl Clue {
         Clue { text: value.to_string(), label: None }
     }
 
-    /// Returns the clues of a failure, the best one first. The short numbers of a crash are mostly indexes and lengths.
-    pub fn of_failure(accusation: &Accusation) -> Vec<Clue> {
-        let mut clues = Clue::all_in(&accusation.origin.said);
-        if accusation.checker == PROCESSES {
-            clues.retain(|clue| !clue.is_ambiguous() && clue.text.contains(char::is_numeric));
-        }
-        clues
+    /// Returns the clues of a failure, the best one first.
+    pub fn of_failure(accusation: &Accusation, violation: &Violation) -> Vec<Clue> {
+        blamed(accusation, violation).into_iter().map(|(clue, _)| clue).collect()
     }
 
     pub(super) fn all_in(said: &str) -> Vec<Clue> {
@@ -51,11 +48,15 @@ impl Clue {
                 before = word;
             }
         }
-        // A word with a single digit is often a name, such as `db0` or `utf8`.
-        let is_name = |text: &str| text.strip_suffix(char::is_numeric).unwrap_or(text).chars().all(char::is_alphabetic);
-        clues.sort_by_key(|clue: &Clue| clue.label.is_none() && is_name(&clue.text));
+        clues.sort_by_key(Clue::may_be_name);
         clues.truncate(CLUES_MAX);
         clues
+    }
+
+    /// A word with at most one digit is often a name, such as `db0` or `utf8`.
+    pub(super) fn may_be_name(&self) -> bool {
+        self.label.is_none()
+            && self.text.strip_suffix(char::is_numeric).unwrap_or(&self.text).chars().all(char::is_alphabetic)
     }
 
     fn of_word(word: &str, before: &str, is_quoted: bool) -> Option<Clue> {
@@ -85,11 +86,15 @@ impl Clue {
 
     /// Returns whether it is another ID of the same kind.
     pub(super) fn is_sibling_of(&self, other: &Clue) -> bool {
-        let shape = |clue: &Clue| clue.to_string().replace(char::is_numeric, "");
-        self != other && shape(self) == shape(other)
+        let differs_only_in = |is_digit: fn(char) -> bool| {
+            self.to_string().replace(is_digit, "") == other.to_string().replace(is_digit, "")
+        };
+        let are_hashes = self.text.len() == other.text.len() && differs_only_in(|letter| letter.is_ascii_hexdigit());
+        let are_words = !self.text.contains(char::is_numeric) && !other.text.contains(char::is_numeric);
+        self != other && (differs_only_in(char::is_numeric) || are_hashes || are_words)
     }
 
-    pub(super) fn is_ambiguous(&self) -> bool {
+    pub(in crate::explanation) fn is_ambiguous(&self) -> bool {
         is_number(&self.text) && self.text.len() < UNIQUE_DIGITS
     }
 
@@ -145,5 +150,10 @@ mod tests {
             ["charging order=1", "order 11", "worker 1"].map(|line| order.is_named_in(line)),
             [true, false, false]
         );
+    }
+
+    #[test]
+    fn an_id_at_the_cut_of_a_message_may_be_a_longer_one() {
+        assert_eq!(Clue::all_in("job-1")[0].position_in(&format!("SET job-1{CUT}")), None);
     }
 }

@@ -5,6 +5,7 @@ use super::{
     facts::Facts,
     nearby::Nearby,
     steps::Steps,
+    stored,
     subject::{Case, Subject},
     traffic::{Call, MESSAGES_MAX, Traffic},
     trail::{Sighting, Tracker, Trail, Transfer},
@@ -19,7 +20,7 @@ use std::{collections::BTreeMap, io};
 use whitewater_engine::nemesis::sent_at;
 use whitewater_explain::{
     source_lines,
-    timeline::{self, Action, Marks, Parties, Party, Request},
+    timeline::{self, Action, Event, Found, Marks, Parties, Party, Request},
 };
 use whitewater_model::{
     checker::Violation,
@@ -68,6 +69,8 @@ struct Reading {
     traffic: Traffic,
     parties: Parties,
     tracker: Tracker,
+    /// Follows the clues of the failure through files.
+    clue_tracker: Tracker,
     nearby: Nearby,
     waits: Option<Waits>,
     has_tls: bool,
@@ -81,9 +84,10 @@ impl Inquiry {
         run.test.as_ref().filter(|test| test.deterministic)?;
         let violation = chosen(&run, question).ok()?.map(|(_, violation)| violation.clone());
         let stuck = stuck(&run, violation.as_ref());
-        let is_useful = stuck.is_some() || violation.is_some() && has_messages(&run);
         let is_new = Paths::read(&run, violation.as_ref()).is_none();
-        (is_useful && is_new).then(|| Inquiry { run, violation, strings: Vec::new(), stuck, writes: usize::MAX })
+        let is_useful = stuck.is_some() || violation.is_some() && has_messages(&run);
+        let inquiry = Inquiry { run, violation, strings: Vec::new(), stuck, writes: usize::MAX };
+        (is_new && (is_useful || !inquiry.clues_for_files().is_empty())).then_some(inquiry)
     }
 
     /// # Errors
@@ -136,6 +140,16 @@ impl Inquiry {
         all.into_iter().find(|it| it.summary == violation.summary && it.time == violation.time)
     }
 
+    fn clues(&self) -> Vec<Clue> {
+        let failure = self.accusation().zip(self.violation.as_ref());
+        failure.map(|(accusation, violation)| Clue::of_failure(&accusation, violation)).unwrap_or_default()
+    }
+
+    /// A short number is in most files by chance.
+    fn clues_for_files(&self) -> Vec<Clue> {
+        self.clues().into_iter().filter(|clue| !clue.is_ambiguous()).collect()
+    }
+
     fn epoch(&self) -> u64 {
         self.run.epoch.unwrap_or(0)
     }
@@ -154,11 +168,12 @@ impl Inquiry {
         (subjects, marks)
     }
 
-    fn read(&self, replay: &RunDir, subjects: &[Subject], until: u64) -> io::Result<Reading> {
+    fn read(&self, replay: &RunDir, subjects: &[Subject], clues: &[Clue], until: u64) -> io::Result<Reading> {
         let mut reading = Reading {
             traffic: Traffic::default(),
             parties: Parties::new(self.run.lives.iter().map(|life| life.node.clone()).collect()),
             tracker: Tracker::new(subjects),
+            clue_tracker: Tracker::new(&Vec::from_iter(clues.iter().map(|clue| Subject::of_string(&clue.text)))),
             nearby: Nearby::default(),
             waits: self.stuck.map(|(stuck, time)| Waits::new(stuck, time.saturating_sub(KILL_TIME))),
             has_tls: false,
@@ -175,7 +190,11 @@ impl Inquiry {
             if event.time <= until {
                 reading.has_tls |= matches!(&event.action, Action::Send(_, bytes) if is_start_of_tls(bytes));
                 reading.full_at = (event.action == Action::Full).then_some(event.time);
-                reading.tracker.observe(&event, &reading.parties, self.epoch());
+                reading.tracker.observe(&event, &reading.parties, self.epoch(), |_| true);
+                if !clues.is_empty() && is_of_stored_data(&event, &reading.parties) {
+                    let is_whole = |found: &Found| stored::is_whole(&clues[found.subject], found.neighbours);
+                    reading.clue_tracker.observe(&event, &reading.parties, self.epoch(), is_whole);
+                }
                 if self.violation.is_some() {
                     reading.traffic.observe(&event, &reading.parties);
                 }
@@ -188,13 +207,17 @@ impl Inquiry {
     fn paths(&self, records: &Records, case: &Case, replay: &RunDir) -> io::Result<Paths> {
         let (subjects, _) = self.subjects(case);
         let until = self.until();
-        let Reading { traffic, mut parties, tracker, nearby, waits, has_tls, full_at } =
-            self.read(replay, &subjects, until)?;
+        let clues = self.clues_for_files();
+        let Reading { traffic, mut parties, tracker, clue_tracker, nearby, waits, has_tls, full_at } =
+            self.read(replay, &subjects, &clues, until)?;
         let until = full_at.unwrap_or(until);
         let mut trails = tracker.finish(&mut parties);
+        let mut clue_trails = clue_tracker.finish(&mut parties);
         for (position, life) in self.run.lives.iter().enumerate() {
             let record = read_json(&replay.node_files(&life.node)).unwrap_or_default();
-            trails.iter_mut().for_each(|it| it.add_losses(Party::Node(position), &record, self.epoch(), until));
+            for trail in trails.iter_mut().chain(&mut clue_trails) {
+                trail.add_losses(Party::Node(position), &record, self.epoch(), until);
+            }
         }
         let scene = Scene { run: &self.run, records, case, parties: &parties, epoch: self.epoch(), until };
         let mut paths = scene.paths(&subjects, &trails, replay);
@@ -233,39 +256,39 @@ impl Inquiry {
             nearby: if self.strings.is_empty() { nearby.finish(&parties) } else { Vec::new() },
             ..Paths::default()
         };
-        self.add_calls(&traffic, &scene, &mut answer);
+        let in_files =
+            || clues.iter().zip(&clue_trails).find_map(|(clue, trail)| stored::follow(clue, trail, &scene, replay));
+        self.add_calls(&traffic, in_files, &scene, &mut answer);
         Ok(answer)
     }
 
-    fn add_calls(&self, traffic: &Traffic, scene: &Scene, answer: &mut Paths) {
+    fn add_calls(
+        &self,
+        traffic: &Traffic,
+        in_files: impl FnOnce() -> Option<Thread>,
+        scene: &Scene,
+        answer: &mut Paths,
+    ) {
         let calls = traffic.calls();
         let has_path = answer.paths.first().is_some_and(|path| !path.steps.is_empty());
         if let Some(accusation) = self.accusation().filter(|_| !has_path) {
             let is_node = accusation.checker == PROCESSES;
             answer.last_messages = exchange::last_of(&accusation.origin, is_node, &calls, scene);
-            let mut clues = Clue::of_failure(&accusation);
+            let mut clues = self.clues();
             clues.extend(scene.case.writes.first().and_then(|(_, value)| *value).map(Clue::of_value));
             // A value that no client has written, such as a generated ID.
             let last = scene.case.witness.last().and_then(|it| scene.records.operation(it));
             clues.extend(last.and_then(|it| it.output.as_u64().or(it.output[1].as_u64())).map(Clue::of_value));
             let calls = without_check(&accusation, traffic.calls(), scene);
-            answer.thread = clues.iter().find_map(|clue| Thread::follow(clue, &calls, scene));
+            answer.thread = clues.iter().find_map(|clue| Thread::follow(clue, &calls, scene)).or_else(in_files);
             if let Some(thread) = answer.thread.as_mut().filter(|_| !is_node && scene.case.witness.is_empty()) {
                 let output = self.violation.iter().flat_map(|it| it.explanation.iter().rev());
-                let other = output.flat_map(|line| Clue::all_in(line)).find(|other| other.is_sibling_of(&thread.clue));
+                let other = output
+                    .flat_map(|line| Clue::all_in(line))
+                    .find(|other| !other.may_be_name() && other.is_sibling_of(&thread.clue));
                 thread.notes.extend(
                     other.map(|it| format!("The output also names `{it}`; `explain --follow` shows any other ID.")),
                 );
-            }
-            if answer.thread.is_none() && scene.case.witness.is_empty() && !is_node && !accusation.is_limit() {
-                answer.notes.push(match clues.iter().find(|clue| !clue.is_ambiguous()) {
-                    Some(clue) => format!(
-                        "No message between hosts shows `{clue}` as text; `explain --follow` also looks in files."
-                    ),
-                    None => {
-                        "The failure names no ID that a message has. If it prints one, such as `job-17`, `explain` follows it.".to_owned()
-                    }
-                });
             }
         }
         if traffic.dropped > 0 && !has_path {
@@ -297,6 +320,11 @@ fn without_check<'a>(accusation: &Accusation, mut calls: Vec<Call<'a>>, scene: &
 /// A single node gets messages if the commands run beside it.
 fn has_messages(run: &Run) -> bool {
     !run.is_one_machine() || run.operations.iter().any(|it| it.end_time.is_some() && it.node.is_none())
+}
+
+/// The files of clients only say what the system should have.
+fn is_of_stored_data(event: &Event, parties: &Parties) -> bool {
+    matches!(event.action, Action::File { .. } | Action::Sync { .. }) && parties.of(event.process) != Party::Clients
 }
 
 fn is_start_of_tls(bytes: &[u8]) -> bool {

@@ -6,23 +6,27 @@
 //! - `trail`: each place at which these bytes were seen.
 //! - `steps`, `facts`: a trail as a list of steps, and in a few sentences.
 //! - `traffic`: the readable messages between hosts, as requests with their replies.
-//! - `clue`, `thread`: the ID that a failure names, its messages, and the faults that hit them.
+//! - `clue`, `blame`, `thread`: the ID that a failure names, its messages, and the faults that hit them.
+//! - `stored`: the writes, reads and losses of that ID in files.
 //! - `exchange`: the messages around a fault.
 //! - `waits`: what a process that hangs waits for.
 //! - `nearby`: all events just before the failure.
 
+mod blame;
 mod clue;
 mod exchange;
 mod facts;
 mod inquiry;
 mod nearby;
 mod steps;
+mod stored;
 mod subject;
 mod thread;
 mod traffic;
 mod trail;
 mod waits;
 
+pub(super) use blame::blamed;
 pub use clue::Clue;
 pub use inquiry::Inquiry;
 pub use nearby::{Category, Happening};

@@ -96,9 +96,10 @@ impl Traffic {
     }
 
     fn add(&mut self, &Event { time, process, .. }: &Event, sender: Party, flow: Flow, bytes: &[u8]) {
-        // This only asks for the body of a request, whose reply is still to come.
-        if bytes.starts_with(b"HTTP/1.1 100 ") {
-            return self.streams.entry(flow.id).or_default().sent += bytes.len() as u64;
+        let (interim, bytes) = bytes.split_at(interim_length(bytes));
+        self.streams.entry(flow.id).or_default().sent += interim.len() as u64;
+        if bytes.is_empty() {
+            return;
         }
         let mut opener = process;
         if let Some(peer) = self.streams.get_mut(&flow.id.reversed()).filter(|_| flow.id.is_stream()) {
@@ -181,6 +182,15 @@ impl Traffic {
         }
         calls
     }
+}
+
+/// Returns the length of a `100 Continue` at the start. It only asks for the body of a request, and is not its reply.
+fn interim_length(bytes: &[u8]) -> usize {
+    const END: &[u8] = b"\r\n\r\n";
+    if !bytes.starts_with(b"HTTP/1.1 100 ") {
+        return 0;
+    }
+    bytes.windows(END.len()).position(|part| part == END).map_or(bytes.len(), |start| start + END.len())
 }
 
 /// Returns the position of the call with the message for which a fault has waited.
@@ -273,5 +283,57 @@ fn shortened(text: &str, clue: Option<&Clue>, letters: usize) -> String {
             clip(text, letters / 2) + &text[text.floor_char_boundary(text.len() - letters / 2)..]
         }
         _ => clip(text, letters),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Each message begins with `>` if the opener of the connection sends it, and else with `<`.
+    fn traffic(messages: &[&str]) -> Traffic {
+        let mut traffic = Traffic::default();
+        let address = ([10, 0, 0, 1], 80).into();
+        for (time, message) in (0..).zip(messages) {
+            let id = FlowId::Stream { port: 1, sequence: 1, is_from_opener: message.starts_with('>') };
+            let flow = Flow { id, from: address, to: address };
+            let event = Event { time, process: 1, stack: 0, action: Action::Open(flow) };
+            traffic.add(&event, Party::Clients, flow, &message.as_bytes()[1..]);
+        }
+        traffic
+    }
+
+    fn calls(messages: &[&str]) -> Vec<String> {
+        let text = |call: &Call| Vec::from_iter(call.messages().map(|it| it.text.as_str())).join(" → ");
+        traffic(messages).calls().iter().map(text).collect()
+    }
+
+    #[test]
+    fn a_request_for_the_body_is_no_reply() {
+        let [head, interim, reply] =
+            [">PUT /a HTTP/1.1\r\n\r\n", "<HTTP/1.1 100 Continue\r\n\r\n", "<HTTP/1.1 500 Failed\r\n\r\n"];
+        assert_eq!(calls(&[head, interim, ">body", reply, "<full"]), ["PUT /a body → 500 Failed full"]);
+        assert_eq!(calls(&[head, ">body", &[interim, &reply[1..]].concat()]), ["PUT /a body → 500 Failed"]);
+    }
+
+    #[test]
+    fn a_message_that_may_answer_something_else_is_no_reply() {
+        assert_eq!(calls(&[">a", "<1", ">b", "<2"]), ["a → 1", "b → 2"]);
+        assert_eq!(calls(&[">a", ">b", "<1", "<2"]), ["a", "b", "1", "2"]);
+        assert_eq!(calls(&[">a", "<news", "<1"]), ["a", "news", "1"]);
+    }
+
+    #[test]
+    fn requests_that_differ_only_in_binary_bytes_are_not_equal() {
+        let Traffic { messages, .. } = traffic(&[">job-17\x01", ">job-17\x02"]);
+        assert_eq!(messages[0].text, messages[1].text);
+        assert_ne!(messages[0].hash, messages[1].hash);
+    }
+
+    #[test]
+    fn a_long_text_keeps_its_id_or_else_its_last_reply() {
+        let text = format!("{0}job-17 {0}ERROR", "OK ".repeat(40));
+        assert!(shortened(&text, Clue::all_in("job-17").first(), REPLY_LETTERS).contains("job-17"));
+        assert!(shortened(&text, None, REPLY_LETTERS).ends_with("ERROR"));
     }
 }

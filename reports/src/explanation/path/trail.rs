@@ -105,7 +105,7 @@ impl Tracker {
     }
 
     /// The time of the event counts from `epoch`, but that of the beginning of a sync does not.
-    pub fn observe(&mut self, event: &Event, parties: &Parties, epoch: u64) {
+    pub fn observe(&mut self, event: &Event, parties: &Parties, epoch: u64, is_meant: impl Fn(&Found) -> bool) {
         let Event { time, process, stack, .. } = *event;
         let seen = Sighting { time, party: parties.of(process), process, stack, excerpt: String::new() };
         match &event.action {
@@ -124,7 +124,11 @@ impl Tracker {
             _ => {}
         }
         let Tracker { scanner, trails, files } = self;
-        scanner.scan(event, |found| trails[found.subject].add(found, &seen, &event.action, files));
+        scanner.scan(event, |found| {
+            if is_meant(&found) {
+                trails[found.subject].add(found, &seen, &event.action, files);
+            }
+        });
     }
 
     fn change(&mut self, file: FileNumber, call: &FileCall, seen: &Sighting) {
@@ -187,7 +191,7 @@ impl Trail {
             return self.left_out += 1;
         }
         *count += 1;
-        let Found { subject, range, excerpt } = found;
+        let Found { subject, range, excerpt, .. } = found;
         let seen = Sighting { excerpt, ..seen.clone() };
         match action {
             Action::Send(flow, bytes) => {

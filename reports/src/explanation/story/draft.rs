@@ -3,7 +3,7 @@
 use super::{Fact, Story, Who};
 use crate::{
     explanation::{
-        Crash, ExplainedViolation, Mark, Path, PathStep, PathStepKind as Kind, Paths, Records, StepKind,
+        Clue, Crash, ExplainedViolation, Mark, Path, PathStep, PathStepKind as Kind, Paths, Records, StepKind,
         effect::{deed, hits, kills, on_nodes},
         path::Thread,
     },
@@ -46,11 +46,22 @@ pub(super) struct Draft<'a> {
     notes: Vec<String>,
     /// The faults whose messages are among the steps.
     shown_triggers: Vec<u64>,
+    /// Whether a note says how to get steps for a failed check. That is worth telling even without any.
+    has_advice: bool,
 }
 
 impl<'a> Draft<'a> {
     pub fn new(run: &'a Run, records: &'a Records<'a>, end: u64) -> Draft<'a> {
-        Draft { run, records, end, steps: Vec::new(), subject: None, notes: Vec::new(), shown_triggers: Vec::new() }
+        Draft {
+            run,
+            records,
+            end,
+            steps: Vec::new(),
+            subject: None,
+            notes: Vec::new(),
+            shown_triggers: Vec::new(),
+            has_advice: false,
+        }
     }
 
     fn add(&mut self, rank: Rank, step: PathStep) {
@@ -135,10 +146,10 @@ impl<'a> Draft<'a> {
             }
         }
         let incident = &crash.incidents[crash.focus];
+        let fault = incident.fault.as_ref().and_then(|fault| self.fault(fault.id));
         if incident.is_restart {
             self.add(Rank::Essential, Fact::Down { who: self.who(&crash.node, incident.time) }.at(incident.time));
         }
-        let fault = incident.fault.as_ref().and_then(|fault| self.fault(fault.id));
         fault.into_iter().for_each(|fault| self.add_fault(Rank::Essential, fault));
     }
 
@@ -233,8 +244,11 @@ impl<'a> Draft<'a> {
             let period = start..=fault.healed.unwrap_or(self.end).saturating_add(records.recently());
             for life in records.lives.iter().filter(|life| involved.contains(&life.node)) {
                 let Some(&(down, up)) = life.down.iter().find(|(down, _)| period.contains(down)) else { continue };
+                // After a further fault, the end of a node says nothing about this one.
+                let is_next =
+                    !records.faults.iter().filter_map(|it| it.started).any(|other| start < other && other <= down);
                 match records.killer(&life.node, down) {
-                    None if crashed != Some(&life.node) => {
+                    None if is_next && crashed != Some(&life.node) => {
                         self.add(Rank::Useful, Fact::Down { who: self.who(&life.node, down) }.at(down))
                     }
                     Some(killer) if killer.id == fault.id && !self.run.is_one_machine() => {
@@ -295,24 +309,43 @@ impl<'a> Draft<'a> {
         }
     }
 
-    /// Says how a value could be followed.
-    pub fn add_advice(&mut self, timeline: Option<&Paths>) {
-        match timeline {
-            _ if self.subject.is_some() || self.run.is_one_machine() => {}
-            Some(timeline) => self
-                .notes
-                .extend(timeline.paths.iter().take(1).flat_map(|it| &it.notes).chain(&timeline.notes).cloned()),
-            None if self.run.test.as_ref().is_some_and(|test| test.deterministic) => {
-                self.notes.push("`explain` replays the run, and adds its messages to these steps.".to_owned());
-            }
-            None => self
-                .notes
-                .push("To see the messages between these steps, run the test with --deterministic.".to_owned()),
+    /// Says how a value could be followed. `clues` are those of a failure whose message the user can change.
+    pub fn add_advice(&mut self, timeline: Option<&Paths>, clues: Option<&[Clue]>) {
+        if self.subject.is_some() || self.run.is_one_machine() && clues.is_none() {
+            return;
         }
+        if let Some(timeline) = timeline {
+            self.notes.extend(timeline.paths.iter().take(1).flat_map(|it| &it.notes).chain(&timeline.notes).cloned());
+        }
+        let is_deterministic = self.run.test.as_ref().is_some_and(|test| test.deterministic);
+        let distinct = clues.into_iter().flatten().find(|clue| !clue.is_ambiguous());
+        let awaits_replay = timeline.is_none() && (distinct.is_some() || !self.run.is_one_machine());
+        self.notes.push(match (clues, distinct) {
+            _ if !is_deterministic => {
+                "To follow the data through messages and files, run the test with --deterministic.".to_owned()
+            }
+            _ if awaits_replay => {
+                "`explain` replays the run, and adds its messages or files to these steps.".to_owned()
+            }
+            (None, _) => return,
+            (_, Some(clue)) => format!(
+                "`{clue}` was not seen in the examined messages or in the writes of a node. An ID can only be \
+                 followed where it is sent or stored as plain text."
+            ),
+            (Some([clue, ..]), None) => {
+                format!("The number of `{clue}` was not recognised in the data. Use an ID such as `job-17`.")
+            }
+            (Some([]), None) => "The failure names no ID that `explain` can follow. Print one with a digit or in \
+                                 quotes, such as `job-17`."
+                .to_owned(),
+        });
+        self.has_advice = clues.is_some();
     }
 
-    pub fn finish(mut self, failure: String) -> Option<Story> {
-        self.steps.first()?;
+    pub fn finish(mut self, failure: &str) -> Option<Story> {
+        if self.steps.is_empty() && !self.has_advice {
+            return None;
+        }
         self.steps.sort_by_key(|(rank, _)| *rank);
         let kept = STEPS_MAX.max(self.steps.partition_point(|(rank, _)| *rank == Rank::Essential));
         if self.steps.get(kept).is_some_and(|(rank, _)| *rank == Rank::Useful) {
@@ -321,7 +354,11 @@ impl<'a> Draft<'a> {
         }
         let mut steps = Vec::from_iter(self.steps.into_iter().take(kept).map(|(_, step)| step));
         steps.sort_by_key(|step| step.time);
-        steps.push(Fact::Failure { text: failure }.at(self.end));
+        // The other kinds end with the words of a program.
+        for step in steps.iter_mut().filter(|step| ![Kind::Print, Kind::Outcome].contains(&step.kind)) {
+            step.text = self.run.labels.apply(&step.text);
+        }
+        steps.push(Fact::Failure { text: self.run.labels.apply(failure) }.at(self.end));
         Some(Story { subject: self.subject, steps, notes: self.notes })
     }
 }

@@ -29,7 +29,10 @@ impl Who {
     pub fn at(run: &Run, records: &Records, name: &str, time: u64) -> Who {
         let state = records.state(name, time).map(|state| state.role);
         let state = state.filter(|state| ![State::Running, State::Down].contains(state)).map(State::name);
-        Who { name: name.to_owned(), roles: run.role_of(name).into_iter().chain(state).map(str::to_owned).collect() }
+        Who {
+            name: name.to_owned(),
+            roles: run.labels.role(name).into_iter().chain(state).map(str::to_owned).collect(),
+        }
     }
 }
 

@@ -10,13 +10,13 @@ mod text;
 
 pub(super) use fact::{Delivery, Fact, Obstacle, Payload, Who};
 
-use super::{ExplainedViolation, Explanation, PathStep, Records};
+use super::{Clue, ExplainedViolation, Explanation, PathStep, Records};
 use crate::run::Run;
 use draft::Draft;
 use serde::Serialize;
 use whitewater_model::{
     checker::{Violation, Witness},
-    verdict::{Accusation, Evidence, RetryOutcome},
+    verdict::{Accusation, Evidence, PROCESSES, RetryOutcome},
 };
 
 #[derive(Clone, Debug, Serialize)]
@@ -42,7 +42,7 @@ impl Story {
         let timeline = explanation.timeline.as_ref();
         let path = timeline.and_then(|it| it.paths.first()).filter(|path| !path.steps.is_empty());
         let thread = timeline.and_then(|it| it.thread.as_ref());
-        let crash = explanation.crash.as_ref().filter(|crash| !crash.replays.as_ref().is_some_and(|it| it.is_of_other));
+        let crash = explanation.crash.as_ref();
         let is_proved = crash.is_some_and(|crash| crash.proved_fault().is_some());
         match (path, thread, timeline) {
             (Some(path), ..) => draft.add_path(path),
@@ -59,9 +59,12 @@ impl Story {
         draft.add_states(explained);
         draft.add_output(explained);
         if path.is_none() && !is_proved {
-            draft.add_advice(timeline);
+            let is_check = |it: &&Accusation| it.is_of_program() && it.checker != PROCESSES && !it.is_limit();
+            // The pauses of a race tell more than an ID would.
+            let check = accusation.filter(is_check).filter(|_| explanation.race.is_none());
+            draft.add_advice(timeline, check.map(|it| Clue::of_failure(it, violation)).as_deref());
         }
-        draft.finish(match accusation.filter(|_| violation.witness == Witness::None) {
+        draft.finish(&match accusation.filter(|_| violation.witness == Witness::None) {
             Some(accusation) => accusation.headline(),
             None => format!("the checker `{}` found the violation: {}", explained.checker, explained.property),
         })
@@ -72,7 +75,7 @@ impl Story {
         let retry = evidence.retries.iter().find(|retry| retry.outcome == RetryOutcome::Failed)?;
         let mut draft = Draft::new(run, records, run.end);
         draft.add_last_success(&retry.ability)?;
-        draft.finish(format!("{} did not work again: {}", retry.ability, retry.error))
+        draft.finish(&format!("{} did not work again: {}", retry.ability, retry.error))
     }
 
     pub fn heading(&self) -> String {

@@ -3,7 +3,8 @@ const RIGHT = 12, ROW = 20, AXIS = 26, FONT = '12px system-ui, sans-serif';
 // The left margin contains the names of rows, of which those of the nemeses are the longest.
 const pen = document.createElement('canvas').getContext('2d');
 pen.font = FONT;
-const LEFT = Math.min(120, Math.max(76, ...data.faults.map(row => pen.measureText(row.label).width + 16)));
+const ROW_LABELS = [...data.faults.map(row => row.label), ...data.lanes.map(lane => lane.node)];
+const LEFT = Math.min(120, Math.max(76, ...ROW_LABELS.map(label => pen.measureText(label).width + 16)));
 // The entries of the legends that are switched off.
 const hidden = new Set();
 const theme = {};
@@ -267,7 +268,7 @@ const charts = {
         const y = this.top + 3 + position * ROW, height = ROW - 3;
         ctx.textAlign = 'right';
         ctx.fillStyle = theme.ink;
-        ctx.fillText(lane.node, LEFT - 8, y + height / 2);
+        ctx.fillText(lane.node, LEFT - 8, y + height / 2, LEFT - 10);
         clipped(this, () => {
           const short = lane.spans.filter(span => span[2] === 2 || span[2] === 3), long = lane.spans.filter(span => span[2] < 2 || span[2] > 3);
           for (const [start, end, state] of [...long, ...short]) {

@@ -13,6 +13,7 @@ use std::{
     collections::BTreeSet,
     path::{Path, PathBuf},
 };
+use whitewater_model::labels::NodeLabels;
 
 /// The fields `signature`, `symptom`, `summary` and `reproduce` repeat those of the first case.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -151,6 +152,7 @@ impl Finding {
         let run = RunDir::new(self.folder(search, position).join("run"));
         let evidence = read_json(&run.results()).map(|results| Evidence::read(&run, &results)).unwrap_or_default();
         let headline = evidence.subject(&run).map_or_else(|| observed.summary.clone(), Accusation::headline);
+        let headline = NodeLabels::read(&run).apply(&headline);
         let variant = observed.variant.as_ref().map(|name| format!(", in the variant {name}")).unwrap_or_default();
         match observed.identity {
             Identity::WrongAnswer { .. } | Identity::BrokenRaft | Identity::Outage => {

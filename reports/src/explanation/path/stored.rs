@@ -1,0 +1,59 @@
+//! Follows the ID that a failure names through the contents of files.
+
+use super::{
+    Clue, PathStep, PathStepKind as Kind, Thread,
+    inquiry::{Scene, sources},
+    steps::Steps,
+    subject::Subject,
+    trail::Trail,
+};
+use whitewater_model::store::RunDir;
+
+const STEPS_MAX: usize = 6;
+/// Binary formats have no separators, so an ID of this length also counts between letters.
+const DISTINCT_BYTES: usize = 8;
+
+/// Returns whether an ID between these bytes is no part of a longer one.
+pub(super) fn is_whole(clue: &Clue, neighbours: [Option<u8>; 2]) -> bool {
+    let is_distinct = clue.text.len() >= DISTINCT_BYTES && !clue.may_be_name();
+    let continues = |(own, next): (u8, u8)| {
+        if is_distinct { own.is_ascii_digit() && next.is_ascii_digit() } else { next.is_ascii_alphanumeric() }
+    };
+    let ends = [clue.text.bytes().next(), clue.text.bytes().next_back()];
+    !ends.into_iter().zip(neighbours).filter_map(|(own, next)| own.zip(next)).any(continues)
+}
+
+/// Returns `None` if no program has written the ID to a file.
+pub(super) fn follow(clue: &Clue, trail: &Trail, scene: &Scene, replay: &RunDir) -> Option<Thread> {
+    let first_write = trail.copies.first()?.seen.time;
+    let has_disk_loss = trail.losses().any(|(.., removal)| removal.is_by_disk());
+    let mut all = Steps::of(scene, &Subject::of_string(&clue.text), trail);
+    all.steps.retain(|(step, _)| match step.kind {
+        Kind::Write | Kind::Loss => true,
+        Kind::Read => step.time > first_write,
+        Kind::Sync => has_disk_loss,
+        _ => false,
+    });
+    let count = all.steps.len();
+    all.steps.dedup_by(|(next, _), (step, _)| next.kind == Kind::Read && next.text == step.text);
+    let Steps { steps, left_out, .. } = all.shortened(STEPS_MAX);
+    let mut notes = Vec::new();
+    if steps.len() < count || left_out > 0 {
+        notes.push(format!("`explain --follow {}` shows more of its writes and reads.", clue.text));
+    }
+    let sources = sources(replay, steps.iter().map(|(_, stack)| *stack));
+    let with_source = |(step, stack)| PathStep { source: sources.get(&stack).cloned().unwrap_or_default(), ..step };
+    Some(Thread { clue: clue.clone(), steps: steps.into_iter().map(with_source).collect(), faults: Vec::new(), notes })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_id_in_a_file_is_no_part_of_a_longer_one() {
+        let is_found = |id, next| is_whole(&Clue::all_in(id)[0], [None, Some(next)]);
+        assert_eq!(b" 7x".map(|next| is_found("job-1", next)), [true, false, false]);
+        assert_eq!(b" 7x".map(|next| is_found("job-123456", next)), [true, false, true]);
+    }
+}
