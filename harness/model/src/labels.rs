@@ -20,7 +20,7 @@ impl NodeLabels {
     pub fn of(test: &Test) -> NodeLabels {
         let mut labels = NodeLabels::default();
         if test.roles.len() > 1 {
-            for node in test.node_names().into_iter().chain(test.spare_names()) {
+            for node in test.all_node_names() {
                 let role = test.role_name(&node).to_owned();
                 labels.roles.insert(node, role);
             }
