@@ -25,6 +25,7 @@ use std::{
 
 /// A folder that every machine has. A new file system is mounted there until it has its place.
 const STAGE: &str = "/dev";
+pub(crate) const CHANGES: &str = "changes";
 const PROCESSES: &str = "/proc";
 /// The bits of a mode that are not the type of the file.
 const PERMISSION_BITS: u32 = 0o7777;
@@ -166,6 +167,15 @@ pub(crate) fn forbid_writes(target: &Path) -> io::Result<()> {
     Ok(mount(None::<&str>, target, None::<&str>, flags, None::<&str>)?)
 }
 
+/// Makes a folder read-only, if it exists. The mounts in it stay as they are.
+pub(crate) fn protect(folder: &Path) -> io::Result<()> {
+    if folder.exists() {
+        bind(folder, folder)?;
+        forbid_writes(folder)?;
+    }
+    Ok(())
+}
+
 /// Decides how all mounts of this thread exchange changes with their copies, as mount_namespaces(7) describes.
 pub fn set_propagation(kind: MsFlags) -> io::Result<()> {
     Ok(mount(None::<&str>, "/", None::<&str>, kind | MsFlags::MS_REC, None::<&str>)?)
@@ -174,6 +184,22 @@ pub fn set_propagation(kind: MsFlags) -> io::Result<()> {
 /// Mounts an empty tmpfs on a folder.
 pub fn mount_memory(folder: &Path, options: &str) -> io::Result<()> {
     Ok(mount(Some("tmpfs"), folder, Some("tmpfs"), MsFlags::MS_NOSUID | MsFlags::MS_NODEV, Some(options))?)
+}
+
+/// Shows a folder at a target that exists. All changes go to the folder [`CHANGES`] in `layer`.
+pub(crate) fn mount_overlay(lower: &File, layer: &Path, target: &Path) -> io::Result<()> {
+    let changes = layer.join(CHANGES);
+    let work = layer.join("work");
+    fs::create_dir_all(&changes)?;
+    fs::create_dir(&work)?;
+    // Without `xino`, folders would get other inode numbers in each run.
+    let options = format!(
+        "lowerdir={},upperdir={},workdir={},userxattr,xino=on",
+        path_of(lower).display(),
+        changes.display(),
+        work.display()
+    );
+    Ok(mount(Some("overlay"), target, Some("overlay"), MsFlags::empty(), Some(options.as_str()))?)
 }
 
 /// Shows a source, with all mounts in it, at a target that exists.

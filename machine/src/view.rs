@@ -4,7 +4,7 @@
 //! same paths. They find it by the address at which they reach the node, which no other cluster has. If a system file
 //! gives nodes or commands another root folder or mounts, an address has several views.
 
-use crate::mounts::on_thread;
+use crate::{mounts::on_thread, world::sandbox::container::Instance};
 use nix::{
     sched::{CloneFlags, setns, unshare},
     unistd::{getgid, getuid},
@@ -75,12 +75,13 @@ pub(crate) struct Changes {
     pub root: Option<PathBuf>,
     /// The further paths that lead to the data of nodes.
     pub data: Vec<PathBuf>,
+    pub instance: Option<Arc<Instance>>,
 }
 
 #[derive(Debug)]
 pub(crate) struct View {
     namespace: Arc<File>,
-    data: PathBuf,
+    pub data: PathBuf,
     pub changes: Option<Changes>,
 }
 
@@ -92,6 +93,10 @@ impl View {
             setns(&self.namespace, CloneFlags::CLONE_NEWNS)?;
             work()
         })
+    }
+
+    pub fn instance(&self) -> Option<&Instance> {
+        self.changes.as_ref()?.instance.as_deref()
     }
 
     pub fn root(&self) -> Option<&Path> {
@@ -125,6 +130,12 @@ pub fn data(address: IpAddr) -> Option<PathBuf> {
     find(address, Viewer::Client).map(|view| view.data.clone())
 }
 
+/// Returns the working directory of a view in a container.
+#[doc(hidden)]
+pub fn working_directory(address: IpAddr, viewer: Viewer) -> Option<PathBuf> {
+    Some(find(address, viewer)?.instance()?.container.directory.clone())
+}
+
 pub(crate) fn find(address: IpAddr, viewer: Viewer) -> Option<Arc<View>> {
     let views = views();
     views.get(&(address, viewer)).or_else(|| views.get(&(address, Viewer::Client))).cloned()
@@ -155,6 +166,9 @@ pub fn enter(address: IpAddr, command: &mut Command) {
     let viewer = [Viewer::Client, Viewer::Command].into_iter().find(is_chosen).unwrap_or(Viewer::Node);
     command.env_remove(VIEWER);
     let Some(view) = find(address, viewer) else { return };
+    if let Some(instance) = view.instance() {
+        return instance.place(&view.namespace, command);
+    }
     for (name, value) in VARIABLES_IN_ROOT {
         if view.root().is_some() && variable(command, name).is_none() {
             command.env(name, value);

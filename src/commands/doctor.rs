@@ -76,6 +76,9 @@ fn system(
     if let Some(missing) = missing(system.spec().programs, &test) {
         return Err(Failure::bad_input(missing));
     }
+    for sentence in whitewater_plan::images::conclusions(&test, &*system) {
+        print(&format!("note     {sentence}"));
+    }
     if !deterministic {
         enter_network(test.network)?;
     }

@@ -15,7 +15,7 @@ use whitewater_plan::{registry::SYSTEMS, start_command};
 /// Options of `init`.
 #[derive(Debug, clap::Args)]
 pub struct InitOptions {
-    /// The example: postgres, mongodb, rabbitmq, pysyncobj, galera, hashicorp-raft, sqlite or worker. Any other single word is the folder for the small
+    /// The example: postgres, mongodb, rabbitmq, pysyncobj, galera, hashicorp-raft, sqlite, worker or compose. Any other single word is the folder for the small
     /// example mykv, which is the default
     #[arg(value_name = "NAME")]
     pub name: Option<PathBuf>,
@@ -58,7 +58,8 @@ enum Preparation {
 
 struct Example {
     name: &'static str,
-    /// The text of the system file.
+    /// The name and the text of the system file.
+    system_name: &'static str,
     system: &'static str,
     files: &'static [File],
     preparation: Option<Preparation>,
@@ -87,6 +88,7 @@ const fn client(path: &'static str, text: &'static str) -> File {
 const MYKV: Example = Example {
     name: "mykv",
     test: "test",
+    system_name: "mykv.toml",
     system: text!("mykv/mykv.toml"),
     files: &[File { path: "mykv.py", text: text!("mykv/mykv.py"), purpose: "is a small server with an error" }],
     preparation: None,
@@ -96,6 +98,7 @@ const REAL_SYSTEMS: &[Example] = &[
     Example {
         name: "postgres",
         test: "test",
+        system_name: "postgres.toml",
         system: text!("postgres/postgres.toml"),
         files: &[client("client.py", text!("postgres/client.py"))],
         preparation: Some(Preparation::Packages("postgresql python3-psycopg2")),
@@ -103,6 +106,7 @@ const REAL_SYSTEMS: &[Example] = &[
     Example {
         name: "mongodb",
         test: "test",
+        system_name: "mongodb.toml",
         system: text!("mongodb/mongodb.toml"),
         files: &[
             client("client.py", text!("mongodb/client.py")),
@@ -113,6 +117,7 @@ const REAL_SYSTEMS: &[Example] = &[
     Example {
         name: "rabbitmq",
         test: "test",
+        system_name: "rabbitmq.toml",
         system: text!("rabbitmq/rabbitmq.toml"),
         files: &[client("client.py", text!("rabbitmq/client.py"))],
         preparation: Some(Preparation::Packages("rabbitmq-server python3-pika")),
@@ -120,6 +125,7 @@ const REAL_SYSTEMS: &[Example] = &[
     Example {
         name: "pysyncobj",
         test: "test",
+        system_name: "pysyncobj.toml",
         system: text!("pysyncobj/pysyncobj.toml"),
         files: &[
             client("client.py", text!("pysyncobj/client.py")),
@@ -130,6 +136,7 @@ const REAL_SYSTEMS: &[Example] = &[
     Example {
         name: "galera",
         test: "test",
+        system_name: "galera.toml",
         system: text!("galera/galera.toml"),
         files: &[client("client.py", text!("galera/client.py"))],
         preparation: Some(Preparation::Packages("mariadb-server galera-4 rsync python3-pymysql")),
@@ -137,6 +144,7 @@ const REAL_SYSTEMS: &[Example] = &[
     Example {
         name: "hashicorp-raft",
         test: "test",
+        system_name: "hashicorp-raft.toml",
         system: text!("hashicorp-raft/hashicorp-raft.toml"),
         files: &[File {
             path: "server.go",
@@ -151,6 +159,7 @@ const REAL_SYSTEMS: &[Example] = &[
     Example {
         name: "sqlite",
         test: "test",
+        system_name: "sqlite.toml",
         system: text!("sqlite/sqlite.toml"),
         files: &[
             File {
@@ -179,6 +188,7 @@ const REAL_SYSTEMS: &[Example] = &[
     Example {
         name: "worker",
         test: "search --fail-fast",
+        system_name: "worker.toml",
         system: text!("worker/worker.toml"),
         files: &[
             File { path: "schema.sql", text: text!("worker/schema.sql"), purpose: "has the tables" },
@@ -199,6 +209,31 @@ const REAL_SYSTEMS: &[Example] = &[
             },
         ],
         preparation: Some(Preparation::Packages("postgresql python3-psycopg2")),
+    },
+    Example {
+        name: "compose",
+        test: "search --fail-fast",
+        system_name: "compose.yaml",
+        system: text!("compose/compose.yaml"),
+        files: &[
+            File { path: "app/shop.py", text: text!("compose/app/shop.py"), purpose: "takes orders" },
+            File {
+                path: "app/payments.py",
+                text: text!("compose/app/payments.py"),
+                purpose: "charges them, with an error",
+            },
+            File {
+                path: "commands/parallel_driver_order.sh",
+                text: text!("compose/commands/parallel_driver_order.sh"),
+                purpose: "places orders under faults",
+            },
+            File {
+                path: "commands/eventually_charged.sh",
+                text: text!("compose/commands/eventually_charged.sh"),
+                purpose: "checks that each order is charged once",
+            },
+        ],
+        preparation: Some(Preparation::Command("docker pull python:3-slim")),
     },
 ];
 
@@ -310,7 +345,7 @@ pub fn run(options: &InitOptions) -> Result<Exit, Failure> {
             return Err(Failure::bad_input(format!("--client is only for mykv, and not for {name}")));
         }
     };
-    let system_path = folder.join(format!("{name}.toml"));
+    let system_path = folder.join(example.system_name);
     let mut files = vec![(system_path.clone(), system.as_str(), "describes the system")];
     files
         .extend(client_files.iter().chain(example.files).map(|file| (folder.join(file.path), file.text, file.purpose)));

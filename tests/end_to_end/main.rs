@@ -90,6 +90,7 @@ mod simulated_calls;
 mod simulation;
 mod small_system;
 mod snapshots;
+mod stacks;
 mod starts;
 mod stops;
 mod systems;

@@ -19,7 +19,7 @@ pub use commands::{CommandKind, Commands};
 pub use conventions::Conventions;
 pub use equipment::Equipment;
 pub use layout::Layouts;
-pub use layout::{FIRST_ROLE, Layout, Source};
+pub use layout::{Container, FIRST_ROLE, Layout, Mount, Source, TEMPLATES};
 pub use maelstrom::{Limits, Maelstrom, Printed, SERVICES, Spread, Topology, client_number};
 pub use raft::{MessageSource, RaftSettings};
 pub use role::{Needs, Role};
@@ -392,6 +392,7 @@ impl Test {
         let printed = self.printed();
         let mut test = Test { system_file, maelstrom, commands, binaries, upgrade_to, ..self };
         test.set_printed(printed);
+        test.set_containers(other.conventions().layouts.containers);
         test
     }
 

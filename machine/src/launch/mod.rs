@@ -13,6 +13,7 @@ use crate::{
     own_failure::{FirstError, OwnFailure, Part},
     program,
     view::{self, View, Viewer},
+    world::sandbox::container::Container,
 };
 use file::Defect;
 #[doc(hidden)]
@@ -114,7 +115,12 @@ impl Launch {
     }
 
     pub fn in_view(self, address: IpAddr, viewer: Viewer) -> Launch {
-        Launch { view: view::find(address, viewer).filter(|view| view.changes.is_some()), ..self }
+        let folder = view::working_directory(address, viewer).unwrap_or(self.folder);
+        Launch { view: view::find(address, viewer).filter(|view| view.changes.is_some()), folder, ..self }
+    }
+
+    fn container(&self) -> Option<&Container> {
+        Some(&self.view.as_ref()?.instance()?.container)
     }
 
     fn root(&self) -> Option<&Path> {
@@ -136,7 +142,11 @@ impl Launch {
     }
 
     fn mistake(&self, cause: String) -> CannotStart {
-        let place = self.root().map(|root| format!(" (in the root folder {})", root.display())).unwrap_or_default();
+        let place = match (self.container(), self.root()) {
+            (Some(container), _) => format!(" (in the image {})", container.image),
+            (None, Some(root)) => format!(" (in the root folder {})", root.display()),
+            (None, None) => String::new(),
+        };
         CannotStart { node: self.node.clone(), ..CannotStart::new(self.name.clone(), cause + &place) }
     }
 
@@ -212,7 +222,11 @@ impl Launch {
     }
 
     fn search_path(&self) -> OsString {
-        let usual = || if self.root().is_some() { Some(view::SEARCH_PATH.into()) } else { env::var_os("PATH") };
+        let usual = || match (self.container(), self.root()) {
+            (Some(container), _) if let Some(path) = container.environment.get("PATH") => Some(path.into()),
+            (None, None) => env::var_os("PATH"),
+            _ => Some(view::SEARCH_PATH.into()),
+        };
         self.search_path.clone().or_else(usual).unwrap_or_default()
     }
 

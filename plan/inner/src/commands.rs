@@ -1,6 +1,6 @@
 //! Reads the folder of `--commands`. A file that cannot start is refused here, because its failure would be a violation.
 
-use crate::system_file::absolute;
+use crate::{images::templates, system_file::absolute};
 use std::{
     fs::{self, File},
     io::Read,
@@ -28,7 +28,10 @@ pub(crate) fn read(folder: &Path, system: &dyn System, draft: &RunSpec) -> Resul
     // An interpreter may be in another root folder, or in a mount. Its lack then shows at the start of the command.
     let sees_machine = test.shown_paths().is_empty();
     let mut folders = vec![commands.folder.clone()];
-    commands.names = names(folder, sees_machine).map_err(refuse)?;
+    commands.names = match templates::commands(folder, &test.conventions().layouts) {
+        Some(names) => names,
+        None => names(folder, sees_machine).map_err(refuse)?,
+    };
     for (role, of_role) in test.command_folders() {
         let refuse = |error: String| format!("`commands` of the role `{role}`, {}: {error}", of_role.display());
         if folders.contains(&real(&of_role)) {

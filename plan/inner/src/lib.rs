@@ -12,6 +12,7 @@ mod commands;
 pub mod config;
 mod deprecated;
 pub mod fault_words;
+pub mod images;
 pub mod maelstrom;
 mod matrix;
 mod moved;
@@ -28,6 +29,7 @@ pub mod schedule;
 pub mod search;
 pub mod system_defaults;
 pub mod system_file;
+pub mod system_source;
 pub mod times;
 pub mod toml_text;
 

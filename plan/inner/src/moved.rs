@@ -1,13 +1,19 @@
 //! Finds the project of an earlier run, which may have been made on another machine or in another checkout.
 
-use crate::{recorded::Recorded, system_defaults::SystemDefaults, system_file};
+use crate::{
+    images,
+    recorded::Recorded,
+    system_defaults::SystemDefaults,
+    system_file,
+    system_source::{self, has_text},
+};
 use std::{
     env,
     path::{Path, PathBuf},
 };
 use whitewater_model::{
     shell::quote,
-    store::{RunDir, read_text},
+    store::RunDir,
     test::{RunSpec, SystemFile, Test},
 };
 
@@ -29,9 +35,14 @@ impl Recorded {
             Some(named) => named_file(named, &earlier, &self.test)?,
             None => SystemFile { path: at_hand(&earlier, &places)?, text: earlier.text.clone() },
         };
-        let sentence = describe(&file);
+        let sentence = describe(&file, named.is_some());
         self.test.system_file = Some(SystemFile { text: file.text, ..earlier });
         move_project(&mut self.test, &file.path);
+        if named.is_some() {
+            let containers = system_file::profile(&self.test)?.conventions.layouts.containers;
+            self.test.set_containers(containers);
+        }
+        images::restore(&self.test)?;
         Ok(Some(sentence))
     }
 
@@ -86,7 +97,7 @@ fn find<'a>(earlier: &'a Path, places: &'a [PathBuf]) -> impl Iterator<Item = Pa
 fn at_hand(earlier: &SystemFile, places: &[PathBuf]) -> Result<PathBuf, String> {
     let is_copy_in_run = |file: &Path| file.parent().is_some_and(|folder| RunDir::new(folder).test().exists());
     let files = Vec::from_iter(find(&earlier.path, places).filter(|file| file.is_file() && !is_copy_in_run(file)));
-    let same = files.iter().find(|file| read_text(file).is_ok_and(|text| text == earlier.text));
+    let same = files.iter().find(|file| has_text(file, &earlier.text));
     let unmoved = earlier.path.parent().is_some_and(|folder| folder.join(".").is_dir()).then_some(&earlier.path);
     same.or(unmoved).or(files.first()).cloned().ok_or_else(|| {
         format!(
@@ -104,8 +115,7 @@ fn named_file(named: &Path, earlier: &SystemFile, test: &RunSpec) -> Result<Syst
     if path.is_dir() {
         path.push(earlier.path.file_name().unwrap_or_default());
     }
-    let text = read_text(&path).map_err(|error| refuse(error.to_string()))?;
-    let file = SystemFile { path, text };
+    let file = system_source::read(path).map_err(refuse)?;
     if file.text == earlier.text {
         return Ok(file);
     }
@@ -113,7 +123,11 @@ fn named_file(named: &Path, earlier: &SystemFile, test: &RunSpec) -> Result<Syst
     let has_variant = test.variant.as_ref().map_or(variants.is_empty(), |name| variants.contains(name));
     let nodes = |file: &SystemFile| {
         let test = test.with(|base| Test { system_file: Some(file.clone()), ..base });
-        system_file::system(&test).map(|system| (system.spec().roles.clone(), system.profile(&test).conventions))
+        let system = system_file::system(&test)?;
+        let mut conventions = system.profile(&test).conventions;
+        // A repair gives a role another image.
+        conventions.layouts.containers.clear();
+        Ok::<_, String>((system.spec().roles.clone(), conventions))
     };
     if !has_variant || nodes(&file).map_err(refuse)? != nodes(earlier)? {
         return Err(refuse(
@@ -123,14 +137,17 @@ fn named_file(named: &Path, earlier: &SystemFile, test: &RunSpec) -> Result<Syst
     Ok(file)
 }
 
-fn describe(file: &SystemFile) -> String {
+fn describe(file: &SystemFile, is_named: bool) -> String {
     let path = file.path.display();
-    match read_text(&file.path) {
-        Ok(text) if text == file.text => format!("system: {path}"),
-        Ok(_) => {
-            format!("system: {path} as the run has saved it. For its present text, add --system {}", quote(&file.path))
-        }
-        Err(_) => format!("system: {path} as the run has saved it"),
+    let option = format!("--system {}", quote(&file.path));
+    if !file.path.is_file() {
+        format!("system: {path} as the run has saved it")
+    } else if !has_text(&file.path, &file.text) {
+        format!("system: {path} as the run has saved it. For its present text, add {option}")
+    } else if !is_named && images::without_pins(&file.text) != file.text {
+        format!("system: {path} with the images of the run. For images that you have built since, add {option}")
+    } else {
+        format!("system: {path}")
     }
 }
 

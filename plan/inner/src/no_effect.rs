@@ -1,6 +1,6 @@
 //! Warnings about options and keys that are valid, but change nothing in the tests of a command.
 
-use crate::{Options, TestOptions, config, promise, times, toml_text};
+use crate::{Options, TestOptions, config, promise, system_source, times, toml_text};
 use std::time::Duration;
 use toml::Table;
 use whitewater_engine::{
@@ -65,8 +65,9 @@ fn of_keys(file: &SystemFile) -> Vec<String> {
     // A file for Maelstrom is no description.
     let Ok(description) = toml_text::parse::<Description>(&file.text) else { return Vec::new() };
     let keys = description.keys_without_effect(&file.text).into_iter();
-    keys.map(|key| format!("{}: {}", file.path.display(), toml_text::at(&file.text, &key.path, &key.sentence)))
-        .collect()
+    let mut sentences = Vec::from_iter(keys.map(|key| toml_text::at(&file.text, &key.path, &key.sentence)));
+    sentences.extend(system_source::translate(&file.path).into_iter().flat_map(|source| source.warnings));
+    sentences.iter().map(|sentence| format!("{}: {sentence}", file.path.display())).collect()
 }
 
 struct Context<'a> {

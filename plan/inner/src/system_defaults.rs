@@ -1,14 +1,15 @@
 //! The defaults that a system file has for the settings of a test: its table `test`, and that of each variant.
 
 use crate::{config, toml_text};
-use serde::Deserialize;
-use std::collections::BTreeMap;
+use serde::{Deserialize, de::IgnoredAny};
+use std::collections::{BTreeMap, BTreeSet};
 use toml::Table;
 use whitewater_model::{
     nearest, seed,
     span::Span,
-    test::{Maelstrom, SystemFile},
+    test::{Maelstrom, SystemFile, TEMPLATES},
 };
+use whitewater_systems::described::Pinned;
 
 /// The settings for which a file can have no default: they decide where the file and its runs are.
 const NOT_IN_FILE: [&str; 2] = ["system", "out"];
@@ -25,6 +26,9 @@ pub struct SystemDefaults {
     variants: BTreeMap<String, Variant>,
     maelstrom: Option<Maelstrom>,
     node: Table,
+    pinned: BTreeMap<String, Pinned>,
+    client: Option<IgnoredAny>,
+    http: Option<IgnoredAny>,
 }
 
 #[derive(Clone, Default, Deserialize)]
@@ -44,6 +48,8 @@ impl SystemDefaults {
         if let Some(nodes) = &defaults.maelstrom {
             nodes.check().map_err(|(field, sentence)| toml_text::at(text, &["maelstrom", field], &sentence))?;
             defaults.test = of_maelstrom(nodes).into_iter().chain(defaults.test).collect();
+        } else if !defaults.pinned.is_empty() {
+            defaults.use_templates()?;
         } else if !defaults.node.contains_key("command") {
             defaults.test = toml_text::parse::<Table>(WITHOUT_SERVER)?.into_iter().chain(defaults.test).collect();
         }
@@ -66,6 +72,31 @@ impl SystemDefaults {
             }
         }
         Ok(defaults)
+    }
+
+    /// Makes the test templates in the images the workload, unless the file has one. Several templates become variants,
+    /// because a run has only one of them.
+    fn use_templates(&mut self) -> Result<(), String> {
+        let has_workload = |table: &Table| table.contains_key("commands") || table.contains_key("workload");
+        let names_workload =
+            has_workload(&self.test) || self.variants.values().any(|variant| has_workload(&variant.test));
+        if names_workload || self.client.is_some() || self.http.is_some() {
+            return Ok(());
+        }
+        let templates = BTreeSet::from_iter(self.pinned.values().flat_map(|pinned| pinned.templates.keys()));
+        if templates.len() > 1 && !self.variants.is_empty() {
+            return Err(format!(
+                "the images have several test templates; set `test.commands` of each variant to a folder in {TEMPLATES}"
+            ));
+        }
+        for name in &templates {
+            let table = match templates.len() {
+                1 => &mut self.test,
+                _ => &mut self.variants.entry(name.to_string()).or_default().test,
+            };
+            table.insert("commands".to_owned(), format!("{TEMPLATES}/{name}").into());
+        }
+        Ok(())
     }
 
     /// Returns the variant that the user has named, or else the one that the file or the seed chooses.

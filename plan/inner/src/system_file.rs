@@ -1,37 +1,33 @@
 //! Systems that users describe in files.
 
-use crate::{registry, system_defaults::SystemDefaults, toml_text};
+use crate::{registry, system_defaults::SystemDefaults, system_source, toml_text};
 use serde::{Deserialize, de::IgnoredAny};
 use std::{
     path::{Path, PathBuf},
     sync::{Arc, Mutex, PoisonError},
 };
+use whitewater_compose::is_compose_file;
 use whitewater_engine::system::{Profile, System};
-use whitewater_model::{
-    store::read_text,
-    test::{Maelstrom, RaftSettings, RunSpec, SystemFile, Test},
-};
+use whitewater_model::test::{Maelstrom, RaftSettings, RunSpec, SystemFile, Test};
 use whitewater_systems::{
     described::{DescribedSystem, Description},
     maelstrom::MaelstromSystem,
 };
 
-/// Returns the system that the user has chosen, and its file unless it is built in. A value that ends in `.toml` or
-/// contains a `/` names a file.
+/// Returns the system that the user has chosen, and its file unless it is built in. A value that ends as a TOML or
+/// Compose file does, or contains a `/` names a file.
 ///
 /// # Errors
 /// If there is no such system, or the file is invalid. The error is a sentence that names the line and the nearest valid
 /// choice.
 pub fn chosen(value: &str) -> Result<(Arc<dyn System>, Option<SystemFile>), String> {
-    if !value.ends_with(".toml") && !value.contains('/') {
+    if !value.ends_with(".toml") && !value.contains('/') && !is_compose_file(Path::new(value)) {
         let with_advice =
             |error| format!("{error}\nany other system needs a file, and the command `init` writes examples");
         return Ok((built_in(registry::SYSTEMS.find("system", value).map_err(with_advice)?)?, None));
     }
     let refuse = |error: String| format!("--system {value}: {error}");
-    let path = absolute(Path::new(value));
-    let text = read_text(&path).map_err(|error| refuse(error.to_string()))?;
-    let file = SystemFile { path, text };
+    let file = system_source::read(absolute(Path::new(value))).map_err(refuse)?;
     let system = of_file(&file).map_err(refuse)?;
     check_paths(&file).map_err(refuse)?;
     Ok((system, Some(file)))

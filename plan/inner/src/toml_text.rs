@@ -4,6 +4,9 @@ use serde::de::DeserializeOwned;
 use toml::{Spanned, de::DeTable};
 use whitewater_model::nearest;
 
+/// The first line of a text that the user has not written, so that its line numbers would not help.
+pub(crate) const TRANSLATED: &str = "# Whitewater has translated a Compose file into this system file.\n";
+
 /// Parses a text.
 ///
 /// # Errors
@@ -19,7 +22,7 @@ pub fn parse<T: DeserializeOwned>(text: &str) -> Result<T, String> {
         let is_false_blank = |c: &char| !c.is_ascii() && (c.is_whitespace() || ('\u{200b}'..='\u{200f}').contains(c));
         match line.chars().find(is_false_blank) {
             Some(c) => format!("line {number}: {reason}; U+{:04X} on this line is no blank in TOML", u32::from(c)),
-            None => format!("line {number}: {reason}"),
+            None => format!("{}: {reason}", place(text, span.start)),
         }
     })
 }
@@ -35,7 +38,30 @@ pub fn at(text: &str, keys: &[impl AsRef<str>], sentence: &str) -> String {
         };
         (table, start) = (value.get_ref().as_table(), name.span().start);
     }
-    format!("line {}: {sentence}", text[..start].matches('\n').count() + 1)
+    format!("{}: {sentence}", place(text, start))
+}
+
+/// Names the place of a byte for the user.
+fn place(text: &str, offset: usize) -> String {
+    let line = format!("line {}", text[..offset].matches('\n').count() + 1);
+    let Some(root) = DeTable::parse(text).ok().filter(|_| text.starts_with(TRANSLATED)) else { return line };
+    let first_role = root.get_ref().get("node").and_then(|node| node.get_ref().get("role")?.get_ref().as_str());
+    match (&keys_at(root.get_ref(), offset)[..], first_role) {
+        ([], _) => "x-whitewater".to_owned(),
+        (&["node", ..], Some(service)) | (&["roles", service, ..], _) => format!("service {service}"),
+        (keys, _) => format!("x-whitewater.{}", keys.join(".")),
+    }
+}
+
+fn keys_at<'a>(table: &'a DeTable, offset: usize) -> Vec<&'a str> {
+    for (key, value) in table {
+        let mut keys = value.get_ref().as_table().map(|inner| keys_at(inner, offset)).unwrap_or_default();
+        if !keys.is_empty() || key.span().contains(&offset) || value.span().contains(&offset) {
+            keys.insert(0, key.get_ref());
+            return keys;
+        }
+    }
+    Vec::new()
 }
 
 /// Names the nearest known name where serde lists all of them: "unknown field `a`, expected `b` or `c`".

@@ -107,7 +107,7 @@ pub fn check_interruption() -> Result<(), Failure> {
 /// A replay starts the programs that the files of the run name, so a stranger's run needs the user's consent.
 fn check_origin(run: &RunDir, recorded: &Recorded) -> Result<(), Failure> {
     let made_on = read_json::<RunSpec>(&run.test()).map_err(Failure::bad_input)?.base.host;
-    let is_at_hand = |file: &SystemFile| fs::read_to_string(&file.path).is_ok_and(|text| text == file.text);
+    let is_at_hand = |file: &SystemFile| whitewater_plan::system_source::has_text(&file.path, &file.text);
     if made_on != recorded.test.host || !recorded.test.system_file.iter().all(is_at_hand) {
         return Err(Failure::bad_input(
             "the run is from another machine, or its system file has changed; with --budget, replays start its programs here",

@@ -5,18 +5,26 @@ use crate::{
     disk::{NodeDisk, Space},
     system::{InnerFault, InnerRequest, NodePart, System},
     test::{Equipment, NodeSpec, Test},
-    world::{ProcessState, WorldError},
+    world::{ProcessState, WorldError, sandbox},
 };
 use std::{collections::BTreeMap, io};
 
 impl Cluster {
     /// Makes the data directory ready for a start of its node.
-    pub(super) fn prepare_data(&self, NodeSpec { name, data, .. }: &NodeSpec) -> Result<(), WorldError> {
+    pub(super) fn prepare_data(&self, NodeSpec { name, data, client, .. }: &NodeSpec) -> Result<(), WorldError> {
         // The disk may have to be mounted anew, so nothing may use it.
         self.end_remains(name);
         let has_noticed_damage = self.note_start(name);
+        let failed = |source| WorldError::File { node: name.clone(), path: data.clone(), source };
+        let is_down = matches!(self.state(name), ProcessState::Dead | ProcessState::NotStarted);
+        if is_down {
+            sandbox::unmount_volumes(client.ip()).map_err(failed)?;
+        }
         if let Some(disk) = self.disk(name) {
-            disk.start().map_err(|source| WorldError::File { node: name.clone(), path: data.clone(), source })?;
+            disk.start().map_err(failed)?;
+        }
+        if is_down {
+            sandbox::mount_volumes(client.ip()).map_err(failed)?;
         }
         if has_noticed_damage && !self.test.beyond_contract {
             self.heal_wounds(name);

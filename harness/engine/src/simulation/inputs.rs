@@ -40,6 +40,8 @@ pub(super) fn simulation_of(record: &Record) -> io::Result<Simulation> {
     let mut mounts = Vec::from_iter(BTreeSet::from_iter(named).into_iter().map(|path| (path.clone(), path)));
     mounts.push((program::path()?, PROGRAM.into()));
     mounts.extend(host::real_home().map(|home| (home, host::HOME.into())));
+    let containers = test.conventions().layouts.containers;
+    mounts.extend(BTreeSet::from_iter(containers.values().map(|it| (it.root(), it.root_in_simulation()))));
     let project = record.project();
     test.second_mounts = second_mounts(&test, record, project.as_ref());
     if let Some(project) = project {

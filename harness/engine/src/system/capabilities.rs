@@ -118,6 +118,11 @@ pub trait UserPrograms: Sync {
         Command::new(program)
     }
 
+    /// As [`UserPrograms::test_command`], for a command that does not see the files of the node.
+    fn test_command_beside(&self, program: &str, test: &RunSpec, node: &NodeSpec) -> Command {
+        self.test_command(program, test, node)
+    }
+
     /// Returns the record of the programs that the system itself could not start, such as clients and actions.
     fn failed_starts(&self) -> Option<&FailedStarts> {
         None

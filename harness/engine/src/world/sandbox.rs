@@ -2,10 +2,13 @@
 //!
 //! A program must [`enter`] the sandbox before it has a second thread. No root privileges are needed.
 
-pub(crate) use whitewater_machine::world::sandbox::ROOTS;
 pub use whitewater_machine::world::sandbox::enter_user_namespace;
 pub use whitewater_machine::world::sandbox::{
     CLIENT_PORT, Obstacle, PEER_PORT, Served, check, enter, measure_round_trips,
+};
+pub(crate) use whitewater_machine::world::sandbox::{
+    ROOTS,
+    container::{mount_volumes, unmount_volumes},
 };
 
 use super::{ProcessWorld, WorldError, site};
@@ -15,7 +18,7 @@ use std::{
     env, io,
     path::{Path, PathBuf},
 };
-use whitewater_machine::world::sandbox::{self, COMMANDS, Files, Roots};
+use whitewater_machine::world::sandbox::{self, COMMANDS, Files, Roots, container::Containers};
 
 /// Creates the network of each node, and connects them. No node is started. If `has_bridge`, the nodes reach each other
 /// through a kernel bridge, where no fault has an effect.
@@ -23,12 +26,13 @@ use whitewater_machine::world::sandbox::{self, COMMANDS, Files, Roots};
 /// # Errors
 /// Returns an error if this process is not in a sandbox, or if a device or a directory is not available.
 pub fn open(has_bridge: bool, served: Served, test: &Test, run: &RunDir) -> Result<ProcessWorld, WorldError> {
-    sandbox::open(has_bridge, served, test.file_system, &site(test, run), &files(test, run))
+    let files = files(test, run);
+    sandbox::open_with_containers(has_bridge, served, test.file_system, &site(test, run), &files, &containers(test))
 }
 
 /// Builds the root folders of a simulation that has not started. `test` has the paths that the simulation shows.
 pub(crate) fn build_roots(test: &Test, simulation: &mut Simulation) -> io::Result<()> {
-    sandbox::build_roots(&roots(test), simulation)
+    sandbox::build_roots(&roots(test), &containers(test), simulation)
 }
 
 fn files(test: &Test, run: &RunDir) -> Files {
@@ -50,6 +54,17 @@ fn files(test: &Test, run: &RunDir) -> Files {
     }
 }
 
+fn containers(test: &Test) -> Containers {
+    let layouts = test.conventions().layouts;
+    let mut containers = Containers::default();
+    for node in test.node_names().into_iter().chain(test.spare_names()) {
+        let role = test.role_name(&node);
+        containers.nodes.extend(layouts.containers.get(role).map(|container| (node.clone(), container.clone())));
+        containers.aliases.extend(layouts.aliases.get(role).map(|aliases| (node.clone(), aliases.clone())));
+    }
+    containers
+}
+
 fn roots(test: &Test) -> Roots {
     let layouts = test.conventions().layouts;
     let nodes = test.all_node_names().into_iter();
@@ -65,7 +80,9 @@ fn roots(test: &Test) -> Roots {
 /// Returns the files and folders of the user that commands and variables name.
 fn named_paths(test: &Test) -> Vec<PathBuf> {
     let mut paths = Vec::from_iter(test.project().map(Path::to_owned));
-    paths.extend(test.commands.as_ref().map(|commands| commands.folder.clone()));
+    let layouts = test.conventions().layouts;
+    let commands = test.commands.as_ref().map(|commands| commands.folder.clone());
+    paths.extend(commands.filter(|folder| layouts.template(folder).next().is_none()));
     paths.extend(test.command_folders().into_iter().map(|(_, folder)| folder));
     paths.extend(test.binaries.values().chain(test.upgrade_to.values()).cloned());
     paths

@@ -6,10 +6,16 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     path::{Path, PathBuf},
 };
-pub use whitewater_machine::world::sandbox::{Layout, Source};
+pub use whitewater_machine::world::sandbox::{
+    Layout, Source,
+    container::{Container, Mount},
+};
 
 /// The name of the first role if a system gives none.
 pub const FIRST_ROLE: &str = "node";
+
+/// The folder in which images have their test templates for Antithesis.
+pub const TEMPLATES: &str = "/opt/antithesis/test/v1";
 
 /// The layouts of a test. A relative path in them begins at the folder of the system file.
 #[doc(hidden)]
@@ -25,9 +31,24 @@ pub struct Layouts {
     /// Further folders of commands, by the role on whose nodes they run.
     #[doc(hidden)]
     pub command_folders: BTreeMap<String, PathBuf>,
+    /// The roles with an image. They have no entry in `roles`.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub containers: BTreeMap<String, Container>,
+    /// The host names that all nodes of a role share.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub aliases: BTreeMap<String, Vec<String>>,
 }
 
 impl Layouts {
+    /// Returns each role that has the test template with this path, and the names of its commands.
+    #[doc(hidden)]
+    pub fn template<'a>(&'a self, folder: &'a Path) -> impl Iterator<Item = (&'a String, &'a Vec<String>)> {
+        let name = folder.strip_prefix(TEMPLATES).ok().and_then(Path::to_str);
+        self.containers.iter().filter_map(move |(role, container)| Some((role, container.templates.get(name?)?)))
+    }
+
     #[doc(hidden)]
     pub fn is_empty(&self) -> bool {
         *self == Layouts::default()
@@ -63,6 +84,17 @@ impl Test {
     #[doc(hidden)]
     pub fn shown_paths(&self) -> BTreeSet<(PathBuf, PathBuf)> {
         let layouts = self.conventions().layouts;
-        layouts.all().flat_map(Layout::paths).map(|(source, seen)| (self.resolve(source), seen.to_owned())).collect()
+        let images = layouts.containers.values().map(|container| (container.root(), PathBuf::from("/")));
+        let mounts = layouts.containers.values().flat_map(Container::bind_mounts);
+        let named = layouts.all().flat_map(Layout::paths).chain(mounts);
+        named.map(|(source, seen)| (self.resolve(source), seen.to_owned())).chain(images).collect()
+    }
+
+    /// Replaces the images of the roles, and their settings.
+    #[doc(hidden)]
+    pub fn set_containers(&mut self, containers: BTreeMap<String, Container>) {
+        if let Some(conventions) = &mut self.stated_conventions {
+            conventions.layouts.containers = containers;
+        }
     }
 }

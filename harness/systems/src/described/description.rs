@@ -1,6 +1,8 @@
 //! The file that describes a system, as data.
 
-use super::{command::CommandLine, http::Api, lifecycle, ready::Ready, template::Template};
+use super::{
+    command::CommandLine, http::Api, image::Pinned, lifecycle, mount::MountSource, ready::Ready, template::Template,
+};
 use crate::{
     nearest::find_named,
     protocol::program::all_requests,
@@ -17,7 +19,14 @@ use serde::{
     },
 };
 use serde_json::Value;
-use std::{collections::BTreeMap, fmt, marker::PhantomData, path::PathBuf, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt,
+    marker::PhantomData,
+    net::IpAddr,
+    path::PathBuf,
+    sync::Arc,
+};
 
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, remote = "Self")]
@@ -45,6 +54,8 @@ pub struct Description {
     pub(super) variants: BTreeMap<String, Variant>,
     #[serde(default)]
     pub(super) logs: LogRules,
+    #[serde(default)]
+    pub(super) pinned: BTreeMap<String, Pinned>,
     /// The defaults for the settings of a test, which the command line reads.
     #[serde(default, rename = "test")]
     _test: IgnoredAny,
@@ -223,7 +234,22 @@ pub struct NodeDescription {
     pub(super) root: Option<PathBuf>,
     /// The source for each path at which the commands see other files.
     #[serde(default)]
-    pub(super) mounts: BTreeMap<PathBuf, Source>,
+    pub(super) mounts: BTreeMap<PathBuf, MountSource>,
+    /// The host names that all nodes of this role share.
+    #[serde(default)]
+    pub(super) aliases: Vec<String>,
+    /// The next seven fields need this one.
+    pub(super) image: Option<String>,
+    pub(super) entrypoint: Option<Vec<Template>>,
+    pub(super) working_directory: Option<PathBuf>,
+    pub(super) user: Option<String>,
+    #[serde(default)]
+    pub(super) groups: Vec<String>,
+    pub(super) hostname: Option<String>,
+    #[serde(default)]
+    pub(super) extra_hosts: BTreeMap<String, IpAddr>,
+    #[serde(default)]
+    pub(super) read_only: BTreeSet<PathBuf>,
     /// A folder with more commands of the workload, which run on these nodes.
     pub(super) commands: Option<PathBuf>,
     /// The name of the first role.

@@ -16,6 +16,7 @@ impl Description {
             let operations = Some(api.names().map(|name| OperationName(name.to_owned())).collect());
             self.client = ClientDescription { access: Access::Http(Arc::new(api)), operations, reuse: false };
         }
+        self.apply_images();
         let needs_server =
             !matches!(self.client.access, Access::None) || self.node.ready != Ready::Missing || !self.roles.is_empty();
         self.has_server = needs_server || self.node.command != CommandLine::default();
@@ -23,7 +24,7 @@ impl Description {
             self.node.command = CommandLine::of(&["sh", "-c", &format!("echo {IDLE}; exec sleep 31536000")]);
             self.node.ready = Ready::Log(IDLE.to_owned());
         }
-        self.roles.values_mut().for_each(|role| role.inherit(&self.node));
+        self.roles.values_mut().filter(|role| role.image.is_none()).for_each(|role| role.inherit(&self.node));
         for node in self.roles.values_mut().chain([&mut self.node]) {
             node.first_command.iter_mut().chain(&mut node.join_command).for_each(|it| _ = it.inherit(&node.command));
         }

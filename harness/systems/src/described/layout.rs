@@ -1,14 +1,18 @@
 //! The fields `root`, `mounts` and `commands` of a system file.
 
 use super::{
-    description::Description,
+    description::{Description, NodeDescription},
     mistake::{Mistake, mistake},
+    mount::MountSource,
 };
 use crate::{
-    test::{Layout, Layouts, Source},
+    test::{Layout, Layouts, MessageSource, Source},
     view,
 };
-use std::path::{Component, Path};
+use std::{
+    collections::BTreeMap,
+    path::{Component, Path, PathBuf},
+};
 
 /// A sandbox keeps its own files in these folders, so a mount can only be inside of them.
 const KEPT: [&str; 5] = ["/dev", "/run", "/sys", "/tmp", "/var/run"];
@@ -32,15 +36,36 @@ impl Description {
         Layout { root: self.commands.root.clone(), mounts: self.commands.mounts.clone() }
     }
 
+    fn shares_files_with_commands(&self, role: &str) -> bool {
+        self.do_commands_share_files() && self.roles_of_commands().iter().any(|it| it == role)
+    }
+
+    fn mounts_of(&self, role: &str, has_commands: bool) -> BTreeMap<PathBuf, MountSource> {
+        let mut mounts = self.of_role(Some(role)).mounts.clone();
+        if has_commands && self.shares_files_with_commands(role) {
+            let of_commands = self.commands.mounts.clone().into_iter();
+            mounts.extend(of_commands.map(|(target, source)| (target, MountSource::Plain(source))));
+        }
+        mounts
+    }
+
     pub(super) fn layouts(&self, has_commands: bool) -> Layouts {
         let mut layouts = Layouts::default();
         for (role, node) in self.nodes() {
-            let mut layout = Layout { root: node.root.clone(), mounts: node.mounts.clone() };
-            if has_commands && self.do_commands_share_files() && self.roles_of_commands().iter().any(|it| it == role) {
-                layout.mounts.extend(self.commands.mounts.clone());
+            let mounts = self.mounts_of(role, has_commands);
+            let mut aliases = node.aliases.clone();
+            if let Some(mut container) = self.container(role, &mounts) {
+                let has_own_commands = node.commands.is_some() || !container.templates.is_empty();
+                container.sees_test = has_commands && (has_own_commands || self.shares_files_with_commands(role))
+                    || self.raft.as_ref().is_some_and(|raft| raft.messages == MessageSource::Printed);
+                aliases.push(role.to_owned());
+                aliases.extend(node.hostname.clone());
+                layouts.containers.insert(role.to_owned(), container);
+            } else if node.root.is_some() || !mounts.is_empty() {
+                layouts.roles.insert(role.to_owned(), layout_of(node, &mounts));
             }
-            if !layout.is_empty() {
-                layouts.roles.insert(role.to_owned(), layout);
+            if !aliases.is_empty() {
+                layouts.aliases.insert(role.to_owned(), aliases);
             }
             if let Some(folder) = node.commands.clone().filter(|_| has_commands) {
                 layouts.command_folders.insert(role.to_owned(), folder);
@@ -59,21 +84,19 @@ impl Description {
 
     /// Returns each layout as the file has it, with the keys of its table.
     fn written_layouts(&self) -> impl Iterator<Item = (Vec<&str>, Layout)> {
-        let of_roles = self
-            .nodes()
-            .map(|(role, node)| (self.table_of(role), Layout { root: node.root.clone(), mounts: node.mounts.clone() }));
+        let of_roles = self.nodes().map(|(role, node)| (self.table_of(role), layout_of(node, &node.mounts)));
         of_roles.chain([(vec!["commands"], self.layout_of_commands())])
     }
 
     pub(super) fn check_layouts(&self) -> Result<(), Mistake> {
-        for (table, layout) in self.written_layouts() {
-            check_targets(&table, &layout)?;
-        }
-        let shared = self.layouts(true).roles;
+        check_targets(&["commands"], &self.layout_of_commands())?;
         for (role, node) in self.nodes() {
-            let Some(layout) = shared.get(role) else { continue };
-            check_targets(&["commands"], layout)?;
-            if let Some((target, _)) = node.mounts.iter().find(|(target, source)| layout.mounts[*target] != **source) {
+            let all = self.mounts_of(role, true);
+            if node.image.is_none() {
+                check_targets(&self.table_of(role), &layout_of(node, &node.mounts))?;
+                check_targets(&["commands"], &layout_of(node, &all))?;
+            }
+            if let Some((target, _)) = node.mounts.iter().find(|(target, source)| all[*target] != **source) {
                 let target = target.display().to_string();
                 let sentence = format!("the commands share the files of the role `{role}`, which mounts {target}, too");
                 return mistake(&["commands", "mounts", &target], sentence);
@@ -102,6 +125,11 @@ impl Description {
         }
         Ok(())
     }
+}
+
+fn layout_of(node: &NodeDescription, mounts: &BTreeMap<PathBuf, MountSource>) -> Layout {
+    let mounts = mounts.iter().filter_map(|(target, source)| Some((target.clone(), source.plain()?.clone())));
+    Layout { root: node.root.clone(), mounts: mounts.collect() }
 }
 
 fn check_path(keys: &[&str], path: &Path, needs_folder: bool) -> Result<(), Mistake> {

@@ -27,6 +27,7 @@ impl Description {
     /// # Errors
     /// The first mistake.
     pub fn check(&self) -> Result<(), Mistake> {
+        self.check_images()?;
         self.check_parts()?;
         self.check_roles()?;
         self.check_lifecycles()?;
@@ -141,11 +142,6 @@ impl Description {
     fn check_node(&self, path: &[&str], node: &NodeDescription) -> Result<(), Mistake> {
         if node.ready == Ready::Missing && !node.job {
             return mistake(path, "missing field `ready`");
-        }
-        let is_name =
-            |name: &str| !name.is_empty() && name.chars().all(|it| it.is_ascii_alphanumeric() || "-._".contains(it));
-        if let Some(name) = node.host_names.iter().find(|name| !is_name(name)) {
-            return mistake(&[path, &["host_names"]].concat(), format!("{name:?} is no host name"));
         }
         for (keys, command) in node.commands() {
             self.check_command(&[path, &keys].concat(), command)?;

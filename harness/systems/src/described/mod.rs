@@ -4,11 +4,13 @@ mod command;
 mod description;
 mod dump;
 mod http;
+mod image;
 mod inherit;
 mod layout;
 mod lifecycle;
 mod log;
 mod mistake;
+mod mount;
 mod no_effect;
 mod node;
 mod probe;
@@ -20,6 +22,7 @@ mod template;
 mod verdict;
 
 pub use description::Description;
+pub use image::{Pinned, Unpinned};
 pub use mistake::Mistake;
 
 use crate::{
@@ -106,6 +109,13 @@ impl DescribedSystem {
         }
     }
 
+    fn command_of_workload(&self, program: &str, Start { description, values, folder, .. }: &Start) -> Command {
+        let mut command = command_of((program.to_owned(), Vec::new()), description, values, folder);
+        command.envs(self.description.commands.environment.iter().map(|(name, text)| (name, text.fill(values))));
+        command.env("WHITEWATER_SYSTEM", folder);
+        command
+    }
+
     /// Returns a node that was started.
     fn node(&self, is_wanted: impl Fn(&Node) -> bool) -> io::Result<Arc<Node>> {
         lock(&self.nodes).iter().find(|node| is_wanted(node)).cloned().ok_or_else(|| io::ErrorKind::NotConnected.into())
@@ -155,6 +165,10 @@ impl System for DescribedSystem {
             test.commands.is_some() && self.spec.command_rules.on.is_some() || !layouts.command_folders.is_empty();
         // The programs of an image expect `/run` for themselves, as in a container.
         conventions.has_own_locks = has_commands_on_nodes || layouts.roles.values().any(|it| it.root.is_some());
+        // Antithesis starts the commands of a template only after that report.
+        let has_template = test.commands.as_ref().is_some_and(|it| layouts.template(&it.folder).next().is_some());
+        let sandboxed = Profile::sandboxed(test, fail_over);
+        let of_images = self.description.health_limit().filter(|Span(limit)| *limit > sandboxed.start_limit);
         conventions.layouts = layouts;
         for (role, described) in self.description.nodes() {
             let nodes = test.nodes_of(role).unwrap_or_else(|| test.node_names());
@@ -167,7 +181,7 @@ impl System for DescribedSystem {
             has_links: has_server,
             nodes_max: (!has_server).then_some(1),
             value_bytes_max: self.description.cluster.value_bytes_max,
-            awaits_setup: self.description.cluster.setup_complete,
+            awaits_setup: self.description.cluster.setup_complete.or(has_template.then_some(true)),
             names_leader: self.description.has_leader_source() || raft.is_some() && test.first_nodes().len() > 1,
             raft: raft.map(|raft| RaftSettings { folder: self.folder.clone(), ..raft }),
             allows_tracing: !node.wall_clock_only,
@@ -177,7 +191,7 @@ impl System for DescribedSystem {
             states_fail_over: node.fail_over.is_some(),
             short_timeout: fail_over / 5,
             // All nodes use the same ports.
-            ..Profile::sandboxed(test, fail_over).starting_within(node.start_limit.map(|Span(limit)| limit))
+            ..sandboxed.starting_within(node.start_limit.or(of_images).map(|Span(limit)| limit))
         }
     }
 
@@ -327,11 +341,15 @@ impl Inspector for DescribedSystem {
 
 impl UserPrograms for DescribedSystem {
     fn test_command(&self, program: &str, test: &RunSpec, node: &NodeSpec) -> Command {
-        let Start { description, values, folder, .. } = self.start(test, node);
-        let mut command = command_of((program.to_owned(), Vec::new()), description, &values, folder);
-        command.envs(self.description.commands.environment.iter().map(|(name, text)| (name, text.fill(&values))));
-        command.env("WHITEWATER_SYSTEM", folder);
-        command
+        self.command_of_workload(program, &self.start(test, node))
+    }
+
+    fn test_command_beside(&self, program: &str, test: &RunSpec, node: &NodeSpec) -> Command {
+        let start = self.start(test, node);
+        // Variables such as `PATH` would name folders of the image.
+        let description =
+            if start.description.image.is_some() { &NodeDescription::default() } else { start.description };
+        self.command_of_workload(program, &Start { description, ..start })
     }
 
     fn failed_starts(&self) -> Option<&FailedStarts> {

@@ -120,7 +120,8 @@ impl StatusPoller for LeaderPoller {
 impl Node {
     /// Returns a command with the environment and the user of the node.
     pub fn errand(&self, name: &str, command: &CommandLine, values: &Values) -> Errand {
-        let mut command = command_of(command.words(values, &self.folder), &self.description, values, &self.folder);
+        let words = command.words(values, self.description.folder(&self.folder));
+        let mut command = command_of(words, &self.description, values, &self.folder);
         self.assertions.direct(&mut command);
         Errand {
             name: name.to_owned(),
@@ -184,7 +185,7 @@ impl Node {
             Ready::Log(_) => Err(io::Error::other("the node has not printed this text")),
             Ready::Command(_) if self.questions.is_ready.load(Relaxed) => Ok(()),
             Ready::Command(command) => {
-                let mut errand = Errand { view: host, ..self.errand("ready", command, &self.control_values()) };
+                let mut errand = Errand { view: host, ..self.errand("ready", command, &self.probe_values()) };
                 if self.may_lack_ready_program() {
                     errand.failed_starts = Arc::default();
                 }
@@ -209,7 +210,7 @@ impl Node {
     }
 
     async fn run_leader(&self, leader: &CommandLine) -> io::Result<String> {
-        let (program, arguments) = leader.words(&self.control_values(), &self.folder);
+        let (program, arguments) = leader.words(&self.probe_values(), self.description.folder(&self.folder));
         let mut command = Command::new(program);
         command.args(arguments).current_dir(&self.folder);
         let failed_starts = Arc::clone(&self.failed_starts);
@@ -254,6 +255,11 @@ impl Node {
             data: DataType::default(),
             reads: ReadConsistency::default(),
         }
+    }
+
+    /// Returns the values for the commands that ask the node about its state. With an image, they run inside of it.
+    pub fn probe_values(&self) -> Values {
+        if self.description.image.is_some() { self.values.clone() } else { self.control_values() }
     }
 
     /// Returns the values for commands that must reach the node whatever the faults of clients are.

@@ -53,7 +53,7 @@ fn role(description: &Description, node: &NodeDescription) -> RoleSpec {
 }
 
 fn program_names(description: &Description) -> BTreeSet<String> {
-    let commands = description.nodes().flat_map(|(_, node)| node.commands());
+    let commands = description.nodes().filter(|(_, node)| node.image.is_none()).flat_map(|(_, node)| node.commands());
     let of_node = commands.filter(|(keys, _)| !["ready", "leader", "digest"].contains(&keys[0]));
     of_node.flat_map(|(_, command)| command.files()).map(str::to_owned).collect()
 }

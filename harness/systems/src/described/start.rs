@@ -82,7 +82,7 @@ impl Start<'_> {
     }
 
     fn words(&self, command: &CommandLine) -> (String, Vec<String>) {
-        command.with(self.binaries).words(&self.values, self.folder)
+        command.with(self.binaries).words(&self.values, self.description.folder(self.folder))
     }
 
     /// Returns a command as a line of a shell script.
@@ -102,7 +102,10 @@ pub fn command_of(
     let mut command = Command::new(program);
     command.args(arguments).current_dir(folder);
     // The frames tell two panics in one file apart. Backtraces of mere errors would slow the node down.
-    if std::env::var_os("RUST_BACKTRACE").is_none() && !node.environment.contains_key("RUST_BACKTRACE") {
+    if node.image.is_none()
+        && std::env::var_os("RUST_BACKTRACE").is_none()
+        && !node.environment.contains_key("RUST_BACKTRACE")
+    {
         command.env("RUST_BACKTRACE", "1");
         command.env("RUST_LIB_BACKTRACE", std::env::var_os("RUST_LIB_BACKTRACE").unwrap_or_else(|| "0".into()));
     }

@@ -45,7 +45,12 @@ impl Template {
 
     /// Creates the template of a path, which is the same for all nodes.
     pub fn path(path: &Path) -> Template {
-        Template { text: path.display().to_string(), gaps: Vec::new() }
+        Template::literal(&path.to_string_lossy())
+    }
+
+    /// Creates a template in which braces mean nothing.
+    pub(super) fn literal(text: &str) -> Template {
+        Template { text: text.to_owned(), gaps: Vec::new() }
     }
 
     /// Deserializes the template of a peer.

@@ -6,7 +6,7 @@ mod simulated;
 
 use super::{
     WorldError,
-    sandbox::{Files, Namespace, Obstacle},
+    sandbox::{Files, Namespace, Obstacle, container::Containers},
 };
 use crate::{
     clock::NodeClock,
@@ -64,7 +64,11 @@ pub(super) trait Kernel: Sync {
     fn add_direct_ways(&self, subnet: Subnet, nodes: &[(String, Namespace)], switch: &Switch) -> io::Result<()>;
 
     /// Mounts the folders from which the views of all nodes are made, in the mount namespace of this thread.
-    fn mount_shared_folders(&self, files: &Files) -> io::Result<()>;
+    fn mount_shared_folders(&self, files: &Files, containers: &Containers) -> io::Result<()>;
+
+    /// Makes the settings of the machine's kernel read-only in the mount namespace of this thread. Entry scripts of images
+    /// try to tune them.
+    fn protect_settings(&self) -> io::Result<()>;
 
     /// Finds out whether this user may serve disks.
     fn check_disks(&self) -> Result<(), Obstacle>;

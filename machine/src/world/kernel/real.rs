@@ -4,14 +4,14 @@ use super::{ChecksumErrors, Descendants, Kernel, Peers};
 use crate::{
     clock::NodeClock,
     disk::{FileSystem, NodeDisk},
-    mounts::{cover, show_text},
+    mounts::{cover, protect, show_text},
     net::{Network, Subnet, Switch},
     output::Output,
     own_failure::FirstError,
     view::{self, Viewer},
     world::{
         WorldError,
-        sandbox::{self, Files, Namespace, Obstacle, cables, namespaces, netlink, roots, tun},
+        sandbox::{self, Files, Namespace, Obstacle, cables, container::Containers, namespaces, netlink, roots, tun},
     },
 };
 use std::{
@@ -29,6 +29,8 @@ use whitewater_linux::interface;
 /// More than the kernel's counters of all protocols need.
 const STATISTICS_BYTES_MAX: usize = 16 << 10;
 const PACKETS_AT_A_TIME: usize = 64;
+/// Each network namespace has this setting for itself.
+const FIRST_OPEN_PORT: &str = "/proc/sys/net/ipv4/ip_unprivileged_port_start";
 const BOOT_ID: &str = "/proc/sys/kernel/random/boot_id";
 
 pub(super) struct Real;
@@ -67,6 +69,8 @@ impl Kernel for Real {
 
     fn prepare_node(&self, device: &str, address: Ipv4Addr) -> io::Result<ChecksumErrors> {
         netlink::Socket::open()?.route_groups(address, interface::index(&CString::new(device)?)?)?;
+        // If the machine forbids this, only root can listen on a port below 1024.
+        let _forbidden = fs::write(FIRST_OPEN_PORT, "0");
         let statistics = File::open("/proc/thread-self/net/snmp")?;
         Ok(Box::new(move || {
             let mut text = vec![0; STATISTICS_BYTES_MAX];
@@ -84,14 +88,18 @@ impl Kernel for Real {
         cables::connect(subnet, nodes, switch)
     }
 
-    fn mount_shared_folders(&self, files: &Files) -> io::Result<()> {
-        if !files.roots.layouts.is_empty() {
-            roots::build(&files.roots, &files.run, &Path::to_owned)?;
+    fn mount_shared_folders(&self, files: &Files, containers: &Containers) -> io::Result<()> {
+        if !files.roots.layouts.is_empty() || !containers.nodes.is_empty() {
+            roots::build(&files.roots, containers, &files.run, &Path::to_owned)?;
         }
         if files.has_own_temporary_folder {
             cover("/tmp", "mode=1777", |_| true)?;
         }
         Ok(())
+    }
+
+    fn protect_settings(&self) -> io::Result<()> {
+        ["/proc/sys", "/sys", "/sys/fs/cgroup"].iter().try_for_each(|folder| protect(Path::new(folder)))
     }
 
     fn check_disks(&self) -> Result<(), Obstacle> {

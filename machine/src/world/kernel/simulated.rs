@@ -4,12 +4,13 @@ use super::{ChecksumErrors, Descendants, Kernel, Peers};
 use crate::{
     clock::NodeClock,
     disk::{FileSystem, NodeDisk},
+    mounts::protect,
     net::{Network, Subnet, Switch},
     output::Output,
     own_failure::FirstError,
     world::{
         WorldError,
-        sandbox::{Files, Namespace, Obstacle},
+        sandbox::{Files, Namespace, Obstacle, container::Containers},
     },
 };
 use simulator::guest;
@@ -76,8 +77,13 @@ impl Kernel for Simulated {
     }
 
     /// The root folders were built before the simulation began, and it has its own `/tmp`.
-    fn mount_shared_folders(&self, _: &Files) -> io::Result<()> {
+    fn mount_shared_folders(&self, _: &Files, _: &Containers) -> io::Result<()> {
         Ok(())
+    }
+
+    /// A simulation has its own `/sys`.
+    fn protect_settings(&self) -> io::Result<()> {
+        protect(Path::new("/proc/sys"))
     }
 
     fn check_disks(&self) -> Result<(), Obstacle> {

@@ -36,6 +36,8 @@ pub(super) fn cover_run(roots: &Roots, node: &str) -> io::Result<()> {
 /// Removes what the node with this address has put into its folders in memory.
 pub(super) fn clear(address: IpAddr, has_own_run: bool) -> io::Result<()> {
     let view = view::find(address, Viewer::Node).ok_or(io::ErrorKind::NotFound)?;
+    // The `/run` of a container is a part of its root folder, which Docker keeps, too.
+    let has_own_run = has_own_run && view.instance().is_none();
     view.run(|| {
         Clearing { devices: vec![fs::metadata(SHARED_MEMORY)?.dev()], ..Clearing::default() }.clear(SHARED_MEMORY)?;
         if has_own_run { Clearing::of_run()?.clear(RUN) } else { Ok(()) }

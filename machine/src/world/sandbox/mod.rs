@@ -6,6 +6,8 @@
 mod boot;
 mod bridge;
 pub(super) mod cables;
+#[doc(hidden)]
+pub mod container;
 mod files;
 mod hosts;
 mod image;
@@ -44,6 +46,7 @@ use crate::{
 };
 use boot::BootIds;
 use bridge::Bridge;
+use container::{Containers, dns::NameServer};
 use mounts::Host;
 use obstacle::{CREATE_BRIDGE, CREATE_DEVICE, SERVE_DISK};
 use std::{
@@ -93,6 +96,19 @@ pub fn open(
     site: &Site,
     files: &Files,
 ) -> Result<ProcessWorld, WorldError> {
+    open_with_containers(has_bridge, served, file_system, site, files, &Containers::default())
+}
+
+/// As [`open`], for nodes that may have images.
+#[doc(hidden)]
+pub fn open_with_containers(
+    has_bridge: bool,
+    served: Served,
+    file_system: FileSystem,
+    site: &Site,
+    files: &Files,
+    containers: &Containers,
+) -> Result<ProcessWorld, WorldError> {
     if !namespaces::is_entered() {
         return Err(WorldError::OutsideSandbox);
     }
@@ -100,7 +116,7 @@ pub fn open(
     if has_bridge {
         network.add_bridge()?;
     }
-    network.add_views(served, site, files)?;
+    network.add_views(served, site, files, containers)?;
     let mut devices = Devices::default();
     if served.disks {
         kernel().check_disks()?;
@@ -108,10 +124,15 @@ pub fn open(
             let failed = |source| WorldError::File { node: name.clone(), path: node.data.clone(), source };
             let disk = kernel().create_disk(file_system, &node.data, namespace).map_err(failed)?;
             let tell_links = network.switch.power_of(name);
-            let boots = BootIds::new(name, network.client_ip(name), site.seed);
+            let address = network.client_ip(name);
+            let boots = BootIds::new(name, address, site.seed);
             disk.report_power(Box::new(move |supply, boot| {
                 tell_links(supply);
-                if supply == Supply::On { boots.set(boot) } else { Ok(()) }
+                match supply {
+                    Supply::On => boots.set(boot),
+                    Supply::Failing => Ok(()),
+                    Supply::Off => container::unmount_volumes(address.into()),
+                }
             }));
             devices.disks.insert(name.clone(), disk);
         }
@@ -153,6 +174,7 @@ struct SwitchedNetwork {
     bridge: Option<Bridge>,
     nodes: Vec<(String, Namespace)>,
     views: Vec<Registration>,
+    name_server: Option<NameServer>,
     has_own_locks: bool,
     subnet: ReservedSubnet,
 }
@@ -176,7 +198,15 @@ impl SwitchedNetwork {
         // Without the driver for cables, the switch carries all packets.
         let _slower = kernel().add_direct_ways(subnet, &nodes, &switch);
 
-        Ok(SwitchedNetwork { switch, bridge: None, nodes, views: Vec::new(), has_own_locks: false, subnet: reserved })
+        Ok(SwitchedNetwork {
+            switch,
+            bridge: None,
+            nodes,
+            views: Vec::new(),
+            name_server: None,
+            has_own_locks: false,
+            subnet: reserved,
+        })
     }
 
     /// Gives each node an address at a kernel bridge, and no longer returns the other one.
@@ -187,15 +217,28 @@ impl SwitchedNetwork {
         Ok(())
     }
 
-    fn add_views(&mut self, served: Served, site: &Site, files: &Files) -> Result<(), WorldError> {
+    fn add_views(
+        &mut self,
+        served: Served,
+        site: &Site,
+        files: &Files,
+        containers: &Containers,
+    ) -> Result<(), WorldError> {
         self.has_own_locks = files.has_own_locks;
         let host = |node: &SiteNode| Host {
             name: node.name.clone(),
             data: node.data.clone(),
+            namespace: self.node(&node.name).1.clone(),
             address: self.client_address(&node.name).ip(),
             control: self.control_address(&node.name).ip(),
         };
-        let views = mounts::create(&Vec::from_iter(site.nodes.iter().map(host)), served.disks, files);
+        let hosts = Vec::from_iter(site.nodes.iter().map(host));
+        if !containers.nodes.is_empty() {
+            let networks = Vec::from_iter(containers.nodes.keys().map(|node| self.node(node).1));
+            let server = NameServer::start(&networks, &mounts::names(&hosts, files, containers, |host| host.address));
+            self.name_server = Some(server.map_err(|error| Obstacle::new("start a name server", error))?);
+        }
+        let views = mounts::create(&hosts, served.disks, files, containers);
         self.views = views.map_err(|error| match error.get_ref().is_some_and(|it| it.is::<CannotStart>()) {
             true => WorldError::Unprepared(error),
             false => Obstacle::new("mount the files of a node", error).into(),
@@ -254,6 +297,17 @@ impl NodeNetwork for SwitchedNetwork {
     fn place(&self, node: &str, command: &mut Command) {
         self.node(node).1.place(command);
         view::enter(self.client_address(node).ip(), command);
+    }
+}
+
+impl Drop for SwitchedNetwork {
+    fn drop(&mut self) {
+        // A command that has not ended yet may keep a view alive, and the disks are unmounted next.
+        for (node, _) in &self.nodes {
+            if let Err(error) = container::unmount_volumes(self.client_ip(node).into()) {
+                crate::warnings::warn(&format!("{node}: its volumes cannot be unmounted: {error}"));
+            }
+        }
     }
 }
 

@@ -1,7 +1,9 @@
 //! Builds the [views](crate::view) of a cluster. No file of the machine is changed.
 
 use super::{
-    COMMANDS, Files, Layout, Source, hosts, image,
+    COMMANDS, Files, Layout, Namespace, Source,
+    container::{Containers, Instance},
+    hosts, image,
     memory::{self, SHARED_MEMORY},
     roots,
 };
@@ -16,9 +18,11 @@ use nix::{
     sched::{CloneFlags, unshare},
 };
 use std::{
+    collections::BTreeSet,
     fs, io,
     net::IpAddr,
     path::{Path, PathBuf},
+    sync::Arc,
 };
 
 /// The socket in this folder would answer with the host names of the machine.
@@ -27,12 +31,37 @@ const NAME_CACHE: &str = "/run/nscd";
 pub(super) struct Host {
     pub name: String,
     pub data: PathBuf,
+    pub namespace: Namespace,
     pub address: IpAddr,
     pub control: IpAddr,
 }
 
+/// Returns all host names of the nodes, each with one of their addresses.
+pub(super) fn names<'a>(
+    nodes: &'a [Host],
+    files: &'a Files,
+    containers: &'a Containers,
+    address: fn(&Host) -> IpAddr,
+) -> Vec<(IpAddr, &'a str)> {
+    // A service may be called `n2` although its node is another one.
+    let is_alias = |name: &String| containers.aliases.values().any(|aliases| aliases.contains(name));
+    let own = nodes.iter().filter(|node| !is_alias(&node.name));
+    let mut names = Vec::from_iter(own.map(|node| (address(node), node.name.as_str())));
+    for node in nodes {
+        let aliases = containers.aliases.get(&node.name).into_iter().flatten();
+        let further = BTreeSet::from_iter(aliases.chain(files.host_names.get(&node.name)));
+        names.extend(further.into_iter().map(|name| (address(node), name.as_str())));
+    }
+    names
+}
+
 /// Creates the views for each address of each node. In those of a control address, names stand for control addresses.
-pub(super) fn create(nodes: &[Host], has_disks: bool, files: &Files) -> io::Result<Vec<Registration>> {
+pub(super) fn create(
+    nodes: &[Host],
+    has_disks: bool,
+    files: &Files,
+    containers: &Containers,
+) -> io::Result<Vec<Registration>> {
     if nodes.is_empty() {
         return Ok(Vec::new());
     }
@@ -42,10 +71,7 @@ pub(super) fn create(nodes: &[Host], has_disks: bool, files: &Files) -> io::Resu
     let needed = Vec::from_iter(needed.filter(|path| path.starts_with(SHARED_MEMORY)));
     let is_needed = |entry: &Path| needed.iter().any(|path| path.starts_with(entry) || entry.starts_with(path));
     let name_all = |address: fn(&Host) -> IpAddr| {
-        let second = &files.host_names;
-        let mut names: Vec<_> = nodes.iter().map(|node| (address(node), node.name.as_str())).collect();
-        names.extend(nodes.iter().filter_map(|node| Some((address(node), second.get(&node.name)?.as_str()))));
-        replace("/etc/hosts", |old| hosts::with_nodes(old, &names))
+        replace("/etc/hosts", |old| hosts::with_nodes(old, &names(nodes, files, containers, address)))
     };
     let layouts = &files.roots.layouts;
     let data_of = |name: &str| {
@@ -83,13 +109,25 @@ pub(super) fn create(nodes: &[Host], has_disks: bool, files: &Files) -> io::Resu
         };
         let mut views = views_at(|node| node.address, &[of_node, of_commands])?;
         views.extend(views_at(|node| node.control, &[of_node])?);
+        if let Some(container) = containers.nodes.get(&node.name) {
+            let names = names(nodes, files, containers, |node| node.address);
+            let instance = Arc::new(Instance::enter(&node.name, container, &node.namespace, &data, &names, files)?);
+            for address in [node.address, node.control] {
+                let changes = Changes {
+                    root: None,
+                    data: container.volumes.keys().cloned().collect(),
+                    instance: Some(Arc::clone(&instance)),
+                };
+                views.push(view::register(address, Viewer::Node, data.clone(), Some(changes))?);
+            }
+        }
         Ok(views)
     };
     in_copy(|| {
         // Disks that the harness mounts and unmounts still arrive here, but nothing goes back.
         set_propagation(MsFlags::MS_SLAVE)?;
         cover("/run", "mode=755", |entry| entry != Path::new(NAME_CACHE))?;
-        kernel().mount_shared_folders(files)?;
+        kernel().mount_shared_folders(files, containers)?;
         image::make_temporary_mount_points(&files.roots)?;
         layouts.values().try_for_each(|layout| roots::make_temporary_mount_points(&files.roots, layout))?;
         fs::create_dir_all(NODES)?;
@@ -104,7 +142,7 @@ pub(super) fn create(nodes: &[Host], has_disks: bool, files: &Files) -> io::Resu
 
 fn changes_of(layout: &Layout) -> Changes {
     let data = layout.mounts.iter().filter(|(_, source)| matches!(source, Source::Data(_)));
-    Changes { root: layout.root.clone(), data: data.map(|(target, _)| target.clone()).collect() }
+    Changes { root: layout.root.clone(), data: data.map(|(target, _)| target.clone()).collect(), instance: None }
 }
 
 /// Mounts a served disk where no other thread sees it.

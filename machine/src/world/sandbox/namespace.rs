@@ -23,15 +23,16 @@ use whitewater_linux::{
 
 const DEVICE: &str = "eth0";
 
+#[derive(Clone)]
 pub(in crate::world) struct Namespace {
     pub address: Ipv4Addr,
     /// Keeps the network alive while the node is down.
     network: Arc<File>,
     host_name: Arc<File>,
-    ipc: Mutex<Arc<File>>,
+    ipc: Arc<Mutex<Arc<File>>>,
     /// The number by which the kernel distinguishes the network from others.
     number: u64,
-    checksum_errors: ChecksumErrors,
+    checksum_errors: Arc<ChecksumErrors>,
 }
 
 impl Namespace {
@@ -43,8 +44,9 @@ impl Namespace {
             set_host_name(name).map_err(Refusal::to(Refusal::NAME_HOST))?;
             tun::start_loopback()?;
             let device = kernel().open_device(DEVICE, address)?;
-            let checksum_errors = kernel().prepare_node(DEVICE, address)?;
-            let (host_name, ipc) = (Arc::new(File::open("/proc/thread-self/ns/uts")?), Mutex::new(enter_new_ipc()?));
+            let checksum_errors = Arc::new(kernel().prepare_node(DEVICE, address)?);
+            let host_name = Arc::new(File::open("/proc/thread-self/ns/uts")?);
+            let ipc = Arc::new(Mutex::new(enter_new_ipc()?));
             let network = Arc::new(File::open("/proc/thread-self/ns/net")?);
             let number = network.metadata()?.ino();
             Ok((Namespace { address, network, host_name, ipc, number, checksum_errors }, device))
@@ -57,6 +59,13 @@ impl Namespace {
         on_thread(move || {
             setns(&*network, CloneFlags::CLONE_NEWNET)?;
             work()
+        })
+    }
+
+    pub fn set_host_name(&self, name: &str) -> io::Result<()> {
+        on_thread(|| {
+            setns(&*self.host_name, CloneFlags::CLONE_NEWUTS)?;
+            set_host_name(name).map_err(Refusal::to(Refusal::NAME_HOST))
         })
     }
 

@@ -5,6 +5,7 @@
 
 use super::{
     COMMANDS, Layout, Roots, Source,
+    container::{self, Containers},
     image::{self, TEMPORARY_FOLDERS},
 };
 use crate::{
@@ -24,6 +25,7 @@ use std::{
     io,
     os::unix::fs::PermissionsExt,
     path::{Path, PathBuf},
+    sync::LazyLock,
     time::SystemTime,
 };
 
@@ -36,14 +38,20 @@ const FILES_OF_VIEW: [&str; 3] = ["/etc/hostname", "/etc/hosts", "/etc/nsswitch.
 /// These are usually links into `/run`.
 const LINKS_INTO_VIEW: [&str; 2] = ["/var/lock", "/var/run"];
 
+/// The options of a tmpfs that takes the changes of programs.
+pub(super) static MEMORY_OPTIONS: LazyLock<String> =
+    LazyLock::new(|| format!("size={FILE_BYTES_MAX},nr_inodes=1m,mode=755"));
+
+/// Returns the path that a file has while the root folders are built.
+pub(in crate::world) type Locate<'a> = &'a (dyn Fn(&Path) -> PathBuf + Sync);
+
 /// Returns whether a path can be mounted on only after the root folder was entered.
 fn is_in_view(path: &Path) -> bool {
     FOLDERS_OF_VIEW.iter().chain(&FILES_OF_VIEW).chain(&LINKS_INTO_VIEW).any(|own| path.starts_with(own))
 }
 
-/// Builds all root folders in [`ROOTS`]. `/run` must be covered. `run` is the folder of the run, and `locate`
-/// returns the path that a file has now.
-pub(in crate::world) fn build(roots: &Roots, run: &Path, locate: &(dyn Fn(&Path) -> PathBuf + Sync)) -> io::Result<()> {
+/// Builds all root folders in [`ROOTS`]. `/run` must be covered. `run` is the folder of the run.
+pub(in crate::world) fn build(roots: &Roots, containers: &Containers, run: &Path, locate: Locate) -> io::Result<()> {
     fs::create_dir(ROOTS)?;
     mount_memory(Path::new(ROOTS), "mode=755")?;
     // Otherwise each copy of the machine's root folder would contain all earlier ones.
@@ -51,13 +59,14 @@ pub(in crate::world) fn build(roots: &Roots, run: &Path, locate: &(dyn Fn(&Path)
     for (owner, layout) in &roots.layouts {
         Builder { roots, owner, layout, locate }.build(run)?;
     }
+    container::root::build_all(containers, &roots.base, locate)?;
     set_kind_of_roots(MsFlags::MS_PRIVATE)
 }
 
 /// Builds the root folders of a simulation that has not started, and adds them to its mounts. `roots` has the paths that the
 /// simulation shows. This process must have private mounts, and all other changes to them must be complete.
-pub fn build_for_simulation(roots: &Roots, simulation: &mut Simulation) -> io::Result<()> {
-    if roots.layouts.is_empty() {
+pub fn build_for_simulation(roots: &Roots, containers: &Containers, simulation: &mut Simulation) -> io::Result<()> {
+    if roots.layouts.is_empty() && containers.nodes.is_empty() {
         return Ok(());
     }
     mounts::cover("/run", "mode=755", |entry| entry != Path::new(ROOTS))?;
@@ -66,7 +75,7 @@ pub fn build_for_simulation(roots: &Roots, simulation: &mut Simulation) -> io::R
         let nearest = above.min_by_key(|(_, rest)| rest.components().count());
         nearest.map_or_else(|| path.to_owned(), |(real, rest)| real.iter().chain(rest).collect())
     };
-    build(roots, &simulation.folder, &locate)?;
+    build(roots, containers, &simulation.folder, &locate)?;
     simulation.mounts.push((ROOTS.into(), ROOTS.into()));
     Ok(())
 }
@@ -79,25 +88,54 @@ pub(super) fn root_of(owner: &str) -> PathBuf {
     Path::new(ROOTS).join(owner).join("root")
 }
 
+/// Creates the empty root folder of an owner.
+pub(super) fn create(owner: &str) -> io::Result<PathBuf> {
+    let folder = Path::new(ROOTS).join(owner);
+    fs::create_dir(&folder)?;
+    mount_memory(&folder, &MEMORY_OPTIONS)?;
+    fs::create_dir(root_of(owner))?;
+    Ok(root_of(owner))
+}
+
+/// Shows an image as the root folder of an owner, below a layer in memory that begins with these folders and empty files.
+pub(super) fn mount_image(owner: &str, image: &File, name: &str, folders: &[&str], files: &[&str]) -> io::Result<()> {
+    let layer = Path::new(ROOTS).join(owner);
+    let changes = layer.join(mounts::CHANGES);
+    for folder in folders {
+        fs::create_dir_all(changes.join(folder))?;
+    }
+    for file in files {
+        fs::write(changes.join(file.trim_start_matches('/')), "")?;
+    }
+    mounts::mount_overlay(image, &layer, &root_of(owner)).map_err(|error| {
+        let advice = "that needs Linux 5.11 with the module `overlay`, and a folder without mounts in it";
+        mistake(owner, format!("no overlay can be mounted on {name}: {error}; {advice}"))
+    })
+}
+
+/// Makes the root folder of an owner that of this thread's mount namespace.
+pub(super) fn change_root(owner: &str) -> io::Result<()> {
+    // The root folders of the others do not come along with `/run`.
+    set_kind_of_roots(MsFlags::MS_UNBINDABLE)?;
+    mounts::enter_root(&root_of(owner))
+}
+
 struct Builder<'a> {
     roots: &'a Roots,
     owner: &'a str,
     layout: &'a Layout,
-    locate: &'a (dyn Fn(&Path) -> PathBuf + Sync),
+    locate: Locate<'a>,
 }
 
 impl Builder<'_> {
     fn build(&self, run: &Path) -> io::Result<()> {
-        let root = root_of(self.owner);
-        let folder = Path::new(ROOTS).join(self.owner);
-        fs::create_dir(&folder)?;
-        mount_memory(&folder, &format!("size={FILE_BYTES_MAX},nr_inodes=1m,mode=755"))?;
-        fs::create_dir(&root)?;
+        let root = create(self.owner)?;
         match &self.layout.root {
-            Some(image) => self.mount_overlay(&self.open(image)?, &root).map_err(|error| {
-                let advice = "that needs Linux 5.11 with the module `overlay`, and a folder without mounts in it";
-                mistake(self.owner, format!("no overlay can be mounted on {}: {error}; {advice}", image.display()))
-            })?,
+            Some(image) => {
+                // With these mount points, a small image needs no cover over `/` and `/etc`.
+                let folders = ["dev", "etc", "proc", "run", "sys", "tmp"];
+                mount_image(self.owner, &self.open(image)?, &image.display().to_string(), &folders, &FILES_OF_VIEW)?;
+            }
             None => bind(Path::new("/"), &root)?,
         }
         bind(Path::new("/proc"), &root.join("proc"))?;
@@ -119,28 +157,6 @@ impl Builder<'_> {
     fn open(&self, path: &Path) -> io::Result<File> {
         let path = (self.locate)(&self.roots.base.join(path));
         mounts::open(&path).map_err(|error| mistake(self.owner, format!("{}: {error}", path.display())))
-    }
-
-    /// Shows an image at a path, with a layer in memory that takes all changes.
-    fn mount_overlay(&self, image: &File, root: &Path) -> io::Result<()> {
-        let changes = root.with_file_name("changes");
-        let work = root.with_file_name("work");
-        fs::create_dir(&work)?;
-        // With these mount points, a small image needs no cover over `/` and `/etc`.
-        for folder in ["dev", "etc", "proc", "run", "sys", "tmp"] {
-            fs::create_dir_all(changes.join(folder))?;
-        }
-        for file in FILES_OF_VIEW {
-            fs::write(changes.join(file.trim_start_matches('/')), "")?;
-        }
-        // Without `xino`, folders would get other inode numbers in each run.
-        let options = format!(
-            "lowerdir={},upperdir={},workdir={},userxattr,xino=on",
-            path_of(image).display(),
-            changes.display(),
-            work.display()
-        );
-        Ok(mount(Some("overlay"), root, Some("overlay"), MsFlags::empty(), Some(options.as_str()))?)
     }
 
     /// Returns the source for each path, or `None` for the data of a node. A folder comes before the paths in it.
@@ -241,9 +257,7 @@ pub(super) fn enter(
         let source = mounts::open(&path).map_err(|error| mistake(owner, format!("{}: {error}", path.display())))?;
         sources.push((source, target));
     }
-    // The root folders of the others do not come along with `/run`.
-    set_kind_of_roots(MsFlags::MS_UNBINDABLE)?;
-    mounts::enter_root(&root_of(owner))?;
+    change_root(owner)?;
     for (source, target) in &sources {
         show(source, target).map_err(|error| unmounted(owner, target, &error))?;
     }
@@ -256,7 +270,7 @@ fn unmounted(owner: &str, target: &Path, error: &io::Error) -> io::Error {
 }
 
 /// Returns an error that is the user's mistake.
-fn mistake(owner: &str, cause: String) -> io::Error {
+pub(super) fn mistake(owner: &str, cause: String) -> io::Error {
     let name = if owner == COMMANDS { "the commands".to_owned() } else { format!("node {owner}") };
     io::Error::other(CannotStart::new(name, cause))
 }

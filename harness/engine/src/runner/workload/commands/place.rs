@@ -39,6 +39,14 @@ pub(super) fn places(commands: &Commands, cluster: &Cluster) -> BTreeMap<String,
     let of_roles = Vec::from_iter(test.command_folders().into_iter().map(on_role));
     let place = |name: &String| of_roles.iter().find(|place| place.folder.join(name).is_file()).unwrap_or(&usual);
     let mut places = BTreeMap::from_iter(commands.names.iter().map(|name| (name.clone(), place(name).clone())));
+    let layouts = test.conventions().layouts;
+    for (name, place) in &mut places {
+        let roles = layouts.template(&commands.folder).filter(|(_, names)| names.contains(name));
+        let nodes = Vec::from_iter(roles.flat_map(|(role, _)| nodes_of(role)));
+        if !nodes.is_empty() {
+            *place = Place { folder: commands.folder.clone(), nodes, is_on_node: true, viewer: Viewer::Node };
+        }
+    }
     for (_, place) in places.iter_mut().filter(|(name, _)| CommandKind::is(name, &[CommandKind::First])) {
         place.nodes.truncate(1);
     }

@@ -96,12 +96,16 @@ impl CommandRunner<'_> {
             state.starts
         };
         let (host, notes) = (cluster.client_address(node).ip(), self.notes.clone());
-        let folder = view::data(host).filter(|_| is_on_node).unwrap_or_else(|| notes.clone());
+        let on_node = view::working_directory(host, place.viewer).or_else(|| view::data(host));
+        let folder = on_node.filter(|_| is_on_node).unwrap_or_else(|| notes.clone());
         let output = self.folder.join(format!("{number}.out"));
         let log_error = Arc::default();
         let log = crate::world::open_output(&output, &log_error)?;
-        let mut command =
-            cluster.system().capabilities().user_programs.test_command("/bin/sh", cluster.test(), cluster.spec(node));
+        let programs = cluster.system().capabilities().user_programs;
+        let mut command = match place.viewer {
+            view::Viewer::Node => programs.test_command("/bin/sh", cluster.test(), cluster.spec(node)),
+            _ => programs.test_command_beside("/bin/sh", cluster.test(), cluster.spec(node)),
+        };
         let file = place.folder.join(name);
         let interpreter = words_before_script(&file).unwrap_or_default();
         command.args(["-c", GATE]).arg(&file).arg(&folder).args(&interpreter);

@@ -1,0 +1,131 @@
+//! The files that the mounts of containers show. Nodes see each other's changes, but the user's files stay as they are.
+
+use super::Mount;
+use crate::{
+    copy::copy_file,
+    mounts::{self, mount_memory, mount_overlay, sorted_names},
+    world::sandbox::roots::MEMORY_OPTIONS,
+};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs::{self, File, Permissions},
+    io,
+    os::unix::fs::{MetadataExt, PermissionsExt, symlink},
+    path::{Path, PathBuf},
+    time::SystemTime,
+};
+
+pub(super) struct Sources {
+    /// A folder in memory.
+    folder: PathBuf,
+    entries: usize,
+    /// The writable copy of each path of the machine, by the path as the user has written it.
+    copies: BTreeMap<PathBuf, PathBuf>,
+    shared: BTreeMap<String, PathBuf>,
+}
+
+impl Sources {
+    /// `paths` has the real path, without symbolic links, for each one that the user has written.
+    pub fn create(folder: PathBuf, paths: &BTreeMap<PathBuf, PathBuf>) -> io::Result<Sources> {
+        fs::create_dir(&folder)?;
+        mount_memory(&folder, &MEMORY_OPTIONS)?;
+        let mut sources = Sources { folder, entries: 0, copies: BTreeMap::new(), shared: BTreeMap::new() };
+        let all = BTreeSet::from_iter(paths.values().map(PathBuf::as_path));
+        for outermost in all.iter().filter(|path| !path.ancestors().skip(1).any(|above| all.contains(above))) {
+            let copy = sources.new_entry();
+            let copied = sources.show_copy(outermost, &copy);
+            copied.map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", outermost.display())))?;
+            for (written, real) in paths {
+                if let Ok(rest) = real.strip_prefix(outermost) {
+                    sources.copies.insert(written.clone(), copy.iter().chain(rest).collect());
+                }
+            }
+        }
+        Ok(sources)
+    }
+
+    pub fn open(&mut self, mount: &Mount) -> io::Result<File> {
+        let new = self.new_entry();
+        match mount {
+            Mount::Path(path) => return mounts::open(&self.copies[path]),
+            Mount::Shared(name) => {
+                let folder = self.shared.entry(name.clone()).or_insert(new);
+                fs::create_dir_all(&folder)?;
+                return mounts::open(folder);
+            }
+            Mount::Memory => {
+                fs::create_dir(&new)?;
+                fs::set_permissions(&new, Permissions::from_mode(0o1777))?;
+            }
+            Mount::Text(text) => {
+                fs::write(&new, text)?;
+                fs::set_permissions(&new, Permissions::from_mode(0o644))?;
+                // A simulation shows the real time of a file that is older than its start.
+                File::open(&new)?.set_modified(SystemTime::UNIX_EPOCH)?;
+            }
+        }
+        mounts::open(&new)
+    }
+
+    fn new_entry(&mut self) -> PathBuf {
+        self.entries += 1;
+        self.folder.join(self.entries.to_string())
+    }
+
+    fn show_copy(&mut self, source: &Path, copy: &Path) -> io::Result<()> {
+        let status = fs::symlink_metadata(source)?;
+        if !status.is_dir() {
+            return copy_entry(source, copy);
+        }
+        fs::create_dir(copy)?;
+        let layer = self.new_entry();
+        let error = match mount_overlay(&mounts::open(source)?, &layer, copy) {
+            Ok(()) => return fs::set_permissions(copy, status.permissions()),
+            Err(error) => error,
+        };
+        // Linux refuses a folder with mounts in it, such as a project with the disks of another run.
+        if error.kind() != io::ErrorKind::InvalidInput {
+            return Err(error);
+        }
+        for name in sorted_names(source)? {
+            let entry = source.join(&name);
+            let is_mounted = fs::symlink_metadata(&entry).map_or(true, |it| it.is_dir() && it.dev() != status.dev());
+            let copy = copy.join(name);
+            match if is_mounted { fs::create_dir(copy) } else { self.show_copy(&entry, &copy) } {
+                Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+                shown => shown?,
+            }
+        }
+        fs::set_permissions(copy, status.permissions())
+    }
+}
+
+/// Copies a folder with modes and times. The folders for which `is_skipped` returns true stay empty.
+pub(super) fn copy_tree(source: &Path, copy: &Path, is_skipped: &dyn Fn(&Path) -> bool) -> io::Result<()> {
+    fs::create_dir_all(copy)?;
+    // `sorted_names` would take a closed folder for an empty one.
+    fs::read_dir(source)?;
+    for name in sorted_names(source)? {
+        let entry = source.join(&name);
+        if !fs::symlink_metadata(&entry)?.is_dir() {
+            copy_entry(&entry, &copy.join(name))?;
+        } else if is_skipped(&entry) {
+            fs::create_dir(copy.join(name))?;
+        } else {
+            copy_tree(&entry, &copy.join(name), is_skipped)?;
+        }
+    }
+    fs::set_permissions(copy, fs::metadata(source)?.permissions())
+}
+
+/// Sockets and pipes are of no use without their processes, and are left out.
+fn copy_entry(source: &Path, copy: &Path) -> io::Result<()> {
+    let status = fs::symlink_metadata(source)?;
+    if status.is_symlink() {
+        symlink(fs::read_link(source)?, copy)?;
+    } else if status.is_file() {
+        copy_file(source, copy)?;
+        File::open(copy)?.set_modified(status.modified()?)?;
+    }
+    Ok(())
+}

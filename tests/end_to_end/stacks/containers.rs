@@ -1,0 +1,136 @@
+//! A node with an image behaves like a container.
+
+use super::{Config, MODES, Stack, words};
+
+const PROBE: &str = r#"#!/bin/sh
+echo "arguments $*"
+echo "user $(id -u) in $PWD on $(hostname)"
+echo "variables $A $B $HOME [$SECRET_OF_HOST]"
+chown -R app /work && su app -c 'echo "became $(id -u):$(id -g)"'
+echo "volume $(cat /data/seed) $(cat /data/nested)"
+echo changed >/work/file && rm /work/other && echo "bind $(cat /again/file)"
+touch /again/new || echo "read-only"
+echo "replicas $(nslookup -type=a peer | grep -c '^Name:')"
+echo "alias $(wget -qO- http://friend/page)"
+echo "shared $(cat /shared/page)"
+echo "temporary [$(ls /tmp/of-peer)]"
+exec httpd -f -h /data
+"#;
+
+const PROBED: &str = r#"
+services:
+  app:
+    image: probe
+    hostname: box
+    environment: { B: "{own}" }
+    volumes: ["./work:/work", "./work:/again:ro", "./nested:/data/nested", "shared:/shared"]
+    depends_on: { peer: { condition: service_healthy } }
+  peer:
+    image: probe
+    entrypoint: sh -c 'id -u >/shared/page; touch /tmp/of-peer; exec httpd -f -h /shared'
+    user: app
+    scale: 2
+    volumes: ["shared:/shared"]
+    networks: { default: { aliases: [friend] } }
+    healthcheck: { test: "wget -qO- 127.0.0.1/page" }
+volumes: { shared: {} }
+"#;
+
+fn with_idle_driver(compose: &str) -> Stack {
+    let stack = Stack::new();
+    stack.write("project/compose.yaml", compose);
+    stack.write("project/commands/serial_driver_idle", "#!/bin/sh\n");
+    stack
+}
+
+#[test]
+#[ignore = "needs BusyBox and a sandbox"]
+fn a_probe_sees_the_settings_of_its_image_and_service_and_changes_no_file_of_the_project() {
+    let stack = with_idle_driver(PROBED);
+    stack.write("files/bin/probe", PROBE);
+    for file in ["files/data/seed", "project/work/file", "project/work/other", "project/nested"] {
+        stack.write(file, file);
+    }
+    let config = Config {
+        entrypoint: words("probe first"),
+        command: words("{second}"),
+        environment: ["A", "B"].map(|name| (name.to_owned(), "image".to_owned())).into(),
+        working_directory: Some("/data".into()),
+        volumes: vec!["/data".into()],
+        health_check: Some(words("wget -qO- 127.0.0.1/seed")),
+        ..Config::default()
+    };
+    stack.build("probe", &config);
+    let expected = [
+        "arguments first {second}",
+        "user 0 in /data on box",
+        "variables image {own} /root []",
+        "became 999:998",
+        "volume files/data/seed project/nested",
+        "bind changed",
+        "read-only",
+        "replicas 2",
+        "alias 999",
+        "shared 999",
+        "temporary []",
+    ];
+    for mode in MODES {
+        stack.test(&format!("--commands commands --nemesis none --time-limit 1s {mode}"), 0);
+        assert_eq!(Vec::from_iter(stack.output_of("n1").lines()), expected, "{mode}");
+        for file in ["project/work/file", "project/work/other"] {
+            assert_eq!(stack.read(file), file);
+        }
+    }
+    let said = stack.run("doctor --system compose.yaml --commands commands --deterministic", 0);
+    assert!(said.contains("app keeps its data in /data, where disk faults reach it; /shared is shared"), "{said}");
+}
+
+const STORE: &str = r#"#!/bin/sh
+echo start: $(cat /one/* /two/* /memory/* /layer)
+for file in /one/synced /two/synced /memory/file /layer; do echo $file >$file; done
+sync
+exec httpd -f
+"#;
+
+#[test]
+#[ignore = "needs BusyBox and a sandbox"]
+fn a_power_failure_reaches_each_volume() {
+    let stack = with_idle_driver(
+        "services: { store: { image: store, volumes: [/one, ./two:/two], tmpfs: /memory } }\n\
+         x-whitewater: { commands: { on: store } }",
+    );
+    stack.write("files/bin/store", STORE);
+    stack.write("project/two/given", "given\n");
+    stack.write("project/commands/serial_driver_idle", "#!/bin/sh\necho unsynced | tee -a /one/synced /two/synced\n");
+    let health_check = Some(words("wget -qO- 127.0.0.1/layer"));
+    stack.build(
+        "store",
+        &Config { command: words("store"), volumes: vec!["/two".into()], health_check, ..Config::default() },
+    );
+    let fault = "nemesis = 'power', nodes = ['n1'], start = '1s', duration = '500ms', kind = 'whole', sync = 0";
+    stack.write("project/faults.toml", &format!("version = 1\nfaults = [{{ {fault} }}]"));
+    for mode in MODES {
+        stack.test(&format!("--commands commands --schedule faults.toml --time-limit 3s {mode}"), 0);
+        assert_eq!(stack.output_of("n1"), "start: given\nstart: /one/synced given /two/synced /layer\n", "{mode}");
+        assert!(!stack.path("project/two/synced").exists());
+    }
+}
+
+#[test]
+#[ignore = "needs BusyBox and a sandbox"]
+fn a_mistake_names_its_service_or_the_command_for_its_image() {
+    let stack = with_idle_driver("");
+    stack.build("plain", &Config::default());
+    for (service, expected) in [
+        ("image: absent", "pull absent"),
+        ("build: .", "is not built yet"),
+        ("image: plain", "service app: the image has no command"),
+        ("image: plain, command: sh, user: unknown", "app: the image has no user `unknown`"),
+        ("image: plain, command: absent", "(in the image plain)"),
+        ("image: plain, command: sh, x-whitewater: { redy: a }", "service app: the name `redy` is unknown"),
+    ] {
+        stack.write("project/compose.yaml", &format!("services: {{ app: {{ {service} }} }}"));
+        let said = stack.test("--commands commands --deterministic", 254);
+        assert!(said.contains(expected), "{said}");
+    }
+}

@@ -1,0 +1,60 @@
+//! Violations in stacks, and their replays.
+
+use super::{Config, Stack, shell, words};
+use std::fs;
+
+const SERVER: &str = r#"#!/bin/sh
+echo '{"antithesis_setup": {"status": "complete"}}' >>"$ANTITHESIS_OUTPUT_DIR/sdk.jsonl"
+exec httpd -f
+"#;
+
+#[test]
+#[ignore = "needs BusyBox and a sandbox"]
+fn a_template_in_an_image_fails_and_replays_with_its_own_image_or_its_packed_files() {
+    let stack = Stack::new();
+    stack.write("project/compose.yaml", "services: { app: { image: app, volumes: [/data, ./text:/text] } }");
+    stack.write("project/text/message", "the sum is wrong");
+    stack.write("files/bin/server", SERVER);
+    let command = |name: &str, line: &str| {
+        stack.write(&format!("files/opt/antithesis/test/v1/{name}"), &format!("#!/bin/sh\n{line}\n"));
+    };
+    command("good/serial_driver_work", "true");
+    command("bad/serial_driver_work", "cat /text/message; exit 1");
+    let config = Config { command: words("server"), ..Config::default() };
+    let digest = stack.build("app", &config);
+    let options = "--deterministic --nemesis none --time-limit 1s";
+    stack.test(&format!("{options} --variant good"), 0);
+    assert!(stack.test(&format!("{options} --variant bad"), 1).contains("the sum is wrong"));
+    assert!(stack.read("project/runs/latest/test.json").contains(&digest));
+    let run = stack.path("project/runs/latest").canonicalize().expect("a run");
+    let replay = |options: &str, code| stack.run(&format!("replay {} {options}", run.display()), code);
+
+    command("bad/serial_driver_work", "true");
+    stack.build("app", &config);
+    assert!(replay("--pack", 1).contains("with the images of the run"));
+    replay("--system compose.yaml", 0);
+    for folder in ["cache", "project/text"] {
+        fs::remove_dir_all(stack.path(folder)).expect("a folder");
+    }
+    assert!(replay("", 254).contains(&digest));
+    let said = replay("--packed --verbose", 1);
+    assert!(said.contains("the sum is wrong") && !said.contains("differ"), "{said}");
+}
+
+#[test]
+#[ignore = "needs BusyBox, Python, curl and a sandbox"]
+fn the_example_charges_an_order_twice_until_it_is_repaired() {
+    let stack = Stack::new();
+    let library = shell("/usr/bin/python3 -c 'import os; print(os.path.dirname(os.__file__))'");
+    let parts = shell(&format!("ls -d {}/* | grep -vE '/(config-.*|test)$' | xargs", library.trim()));
+    stack.install(&format!("/usr/bin/python3 {}", parts.trim()));
+    stack.build("python:3-slim", &Config::default());
+    assert!(stack.run("init compose", 0).contains("--system ./compose.yaml"));
+    let fault = "nemesis = 'pause', nodes = ['n2'], start = '500ms', duration = '1500ms'";
+    stack.write("project/faults.toml", &format!("version = 1\nfaults = [{{ {fault} }}]"));
+    let said = stack.test("--deterministic --schedule faults.toml --time-limit 3s", 1);
+    assert!(said.contains("was charged more than once"), "{said}");
+    let repaired = stack.read("project/app/payments.py").replace("order_id TEXT", "order_id TEXT PRIMARY KEY");
+    stack.write("project/app/payments.py", &repaired);
+    stack.run("replay latest", 0);
+}
