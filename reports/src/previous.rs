@@ -72,7 +72,7 @@ impl Previous {
             }),
         ];
         // Commands have no availability.
-        if test.commands.is_some() {
+        if !test.has_clients() {
             changes.truncate(1);
         }
         let median = |results: &Results, f: &str| Some(*results.performance.as_ref()?.latency_ms.get(f)?);

@@ -37,7 +37,7 @@ pub fn stretches(run: &Run) -> Vec<Stretch> {
     let end = if run.results.is_some() { end } else { end.min(recorded.unwrap_or(0)) };
     let availability = run.results.as_ref().map(|results| &results.availability);
     let outages = match (recorded, availability) {
-        _ if run.test.as_ref().is_some_and(|test| test.commands.is_some()) => Vec::new(),
+        _ if run.test.as_ref().is_some_and(|test| !test.has_clients()) => Vec::new(),
         (None, Some(availability)) => availability.gaps.iter().map(|gap| (gap.start, gap.end)).collect(),
         _ => outages(run, end, availability.map_or(u64::MAX, |availability| availability.window)),
     };

@@ -126,7 +126,7 @@ fn system(
 /// Returns the test, or one with another workload if the system lacks the operations for it.
 fn with_offered_workload(test: &RunSpec, options: &Options, system: &dyn System) -> RunSpec {
     let offered = whitewater_plan::workloads_of(system);
-    if test.commands.is_some() || offered.contains(&test.workload) {
+    if !test.has_clients() || offered.contains(&test.workload) {
         return test.clone();
     }
     let plan = |name| whitewater_plan::test(&options.with(|base| TestOptions { workload: Some(name), ..base })).ok();

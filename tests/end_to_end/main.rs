@@ -83,6 +83,7 @@ mod sandbox;
 mod schedules;
 mod search;
 mod serve;
+mod services;
 mod shrink;
 mod shutdowns;
 #[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]

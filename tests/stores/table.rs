@@ -16,8 +16,8 @@ const MISSED_LIMIT: &[i32] = &[3];
 const ACCUSED: &[i32] = &[1, 3];
 const NOT_VALID: &[i32] = &[1, 2, 3, 4];
 
-/// It runs the user's own programs, and sends no request to a store.
-const WITHOUT_STORE: &str = "commands";
+/// They run the user's own programs, and send no request to a store.
+const WITHOUT_STORE: [&str; 2] = ["commands", "health"];
 
 /// A store, the exit codes that it may get, and the reason.
 type Case = (Behaviour, &'static [i32], &'static str);
@@ -104,7 +104,7 @@ pub const ROWS: &[Row] = &[
 ];
 
 pub fn assert_complete() {
-    let tested = ROWS.iter().filter(|row| row.promise.is_none()).map(|row| row.workload).chain([WITHOUT_STORE]);
+    let tested = ROWS.iter().filter(|row| row.promise.is_none()).map(|row| row.workload).chain(WITHOUT_STORE);
     let known = BTreeSet::from_iter(WORKLOADS.iter().map(|(name, _)| name));
     assert_eq!(BTreeSet::from_iter(tested), known, "each workload needs a row");
 }

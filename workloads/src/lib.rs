@@ -13,6 +13,7 @@ pub mod counter;
 mod deletions;
 mod echo;
 pub mod follower_reads;
+mod health;
 mod jobs;
 mod kafka;
 mod keys;
@@ -59,4 +60,4 @@ pub use stale_read::StaleRead;
 pub use sum::Sum;
 pub use unique_ids::UniqueIds;
 #[doc(hidden)]
-pub use {deletions::Deletions, jobs::Jobs, lease::Lease, updates::Items, watch::Watch};
+pub use {deletions::Deletions, health::HealthChecks, jobs::Jobs, lease::Lease, updates::Items, watch::Watch};

@@ -6,6 +6,7 @@ mod disk;
 pub(crate) mod end;
 mod failures;
 mod first_start;
+pub(crate) mod health;
 mod leaders;
 mod members;
 mod pipes;
@@ -16,6 +17,7 @@ pub(crate) mod restarts;
 pub(crate) mod stop;
 mod tail;
 
+pub(crate) use first_start::FailedJob;
 pub(crate) use tail::Tail;
 
 use crate::{
@@ -28,7 +30,7 @@ use crate::{
     points::Hosts,
     store::RunDir,
     system::{InnerRequest, Joining, NodeStatus, Profile, RoleSpec, System},
-    test::{NetworkKind, NodeSpec, RunSpec, Test},
+    test::{NetworkKind, NodeSpec, Role, RunSpec, Test},
     view,
     world::{
         NodeCommands, OwnEnd, ProcessState, ProcessWorld, World, WorldError,
@@ -73,9 +75,12 @@ pub struct Cluster {
     system: Arc<dyn System>,
     profile: Profile,
     test: RunSpec,
+    /// By node. To look them up in the test costs too much for each poll.
+    roles: BTreeMap<String, Role>,
     /// The nodes that run the programs of [`Test::upgrade_to`].
     upgraded: Mutex<BTreeSet<String>>,
     ends: Mutex<stop::Ends>,
+    health: Mutex<BTreeMap<String, health::Health>>,
     leaders: Mutex<leaders::Leaders>,
     pollers: Mutex<polling::Pollers>,
     joiners: Mutex<members::Joiners>,
@@ -194,8 +199,10 @@ impl Cluster {
             profile,
             system,
             test: test.clone(),
+            roles: nodes.iter().filter_map(|node| Some((node.clone(), test.role_of(node)?.clone()))).collect(),
             upgraded: Mutex::default(),
             ends: Mutex::default(),
+            health: Mutex::default(),
             leaders: Mutex::default(),
             pollers: Mutex::default(),
             joiners: Mutex::default(),
@@ -204,11 +211,13 @@ impl Cluster {
             post,
             reservations: Default::default(),
         };
+        // The monitor knows nodes by their positions in the network, which has the jobs, too.
+        let endpoint = |name: &String| Endpoint { name: name.clone(), address: cluster.client_address(name) };
         let monitor = cluster
             .profile
             .raft
             .as_ref()
-            .map(|raft| Monitor::start(raft, cluster.endpoints().into(), cluster.links(), test, run));
+            .map(|raft| Monitor::start(raft, nodes.iter().map(endpoint).collect(), cluster.links(), test, run));
         cluster.monitor = monitor.transpose().map_err(WorldError::Unprepared)?;
         if test.faults_at_start {
             return Ok(cluster);
@@ -282,11 +291,11 @@ impl Cluster {
     }
 
     pub fn role_spec(&self, node: &str) -> &RoleSpec {
-        self.system.spec().role(Some(self.test.role_name(node)))
+        self.system.spec().role(self.roles.get(node).map(|role| role.name.as_str()))
     }
 
     fn is_job(&self, node: &str) -> bool {
-        self.test.role_of(node).is_some_and(|role| role.is_job())
+        self.roles.get(node).is_some_and(Role::is_job)
     }
 
     /// Only in a sandbox do the nodes have addresses of their own.
@@ -366,9 +375,7 @@ impl Cluster {
         self.forget_poller(&spec.name);
         lock(&self.outlets).remove(&spec.name).iter().flatten().for_each(|file| file.retire());
         let commands = self.commands(spec, true);
-        if let Some(monitor) = &self.monitor
-            && !self.is_job(&spec.name)
-        {
+        if let Some(monitor) = &self.monitor {
             monitor.checker().note_start(monitor.position(&spec.name), false);
             if self.is_erased(&spec.name) {
                 monitor.note_data_loss(&spec.name);
@@ -461,6 +468,9 @@ impl Cluster {
                 }
                 Err(error) => error,
             };
+            if self.role_spec(node).lacks_health_check {
+                self.sleep(ports::SAMPLE_INTERVAL).await;
+            }
             if self.now() - start >= limit {
                 let (node, stderr) = (node.to_owned(), self.last_output(node));
                 return Err(match self.profile.has_user_probes {

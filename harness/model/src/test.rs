@@ -336,6 +336,10 @@ pub const STALE_READS: &str = "stale";
 /// The value of [`Test::reads`] with which any node answers reads, and they stay linearizable.
 pub const ANY_READS: &str = "any";
 
+/// The name of the workload that only runs the health checks of the nodes, and that of its checker.
+#[doc(hidden)]
+pub const HEALTH: &str = "health";
+
 /// A file that describes a system.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SystemFile {
@@ -360,11 +364,7 @@ impl Test {
     /// includes the start of a client program.
     pub fn give_up_after(&self) -> Duration {
         let is_known = !self.conventions().has_client_programs || self.clients.is_some();
-        if is_known && self.commands.is_none() {
-            Duration::from_millis(self.operation_timeout_ms)
-        } else {
-            Duration::ZERO
-        }
+        if is_known && self.has_clients() { Duration::from_millis(self.operation_timeout_ms) } else { Duration::ZERO }
     }
 
     /// Returns the conventions that follow from the system's settings in this test.
@@ -418,7 +418,18 @@ impl Test {
     /// Returns whether the harness sends requests of its own, to see whether the cluster serves.
     #[doc(hidden)]
     pub fn has_probes(&self) -> bool {
-        !self.is_idle() && self.commands.is_none() && self.conventions().allows_probes
+        !self.is_idle() && self.has_clients() && self.conventions().allows_probes
+    }
+
+    #[doc(hidden)]
+    pub fn checks_only_health(&self) -> bool {
+        self.workload == HEALTH
+    }
+
+    /// Returns whether the operations are requests of clients, and neither commands nor health checks.
+    #[doc(hidden)]
+    pub fn has_clients(&self) -> bool {
+        self.commands.is_none() && !self.checks_only_health()
     }
 
     /// # Errors

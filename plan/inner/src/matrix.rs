@@ -6,7 +6,7 @@ use whitewater_engine::{
     runner::offered,
     system::System,
 };
-use whitewater_model::test::RunSpec;
+use whitewater_model::test::{HEALTH, RunSpec};
 use whitewater_search::series::Proposal;
 
 /// Returns all tests, at least one. All workloads and nemeses are tested with one seed before the
@@ -20,7 +20,7 @@ pub fn matrix(options: &Options, times: u32) -> Result<Vec<Proposal>, String> {
     // Without a choice, everything is tested that the system can have.
     let workloads = match &options.workload {
         Some(names) => names.split(',').map(str::to_owned).collect(),
-        None if any.commands.is_some() => vec![any.workload.clone()],
+        None if !any.has_clients() => vec![any.workload.clone()],
         None => keeping(any.consistency.as_deref(), workloads_of(&*planner.system))?,
     };
     let nemeses = match (&options.schedule, &options.nemesis) {
@@ -57,7 +57,8 @@ fn any_workload(options: &Options) -> Option<String> {
 /// Returns the names of all workloads for which the system has the operations.
 pub fn workloads_of(system: &dyn System) -> Vec<String> {
     let is_offered = |name: &&str| {
-        registry::workload(name, &RunSpec::example()).is_some_and(|workload| offered(workload, system).is_ok())
+        *name != HEALTH
+            && registry::workload(name, &RunSpec::example()).is_some_and(|workload| offered(workload, system).is_ok())
     };
     registry::WORKLOADS.iter().map(|(name, _)| name).filter(is_offered).map(str::to_owned).collect()
 }
@@ -107,8 +108,9 @@ mod tests {
     fn all_names_have_their_turn_with_each_seed() {
         let all = slice("--seed 5", 2, "1/1").expect("a matrix");
         // `upgrade` needs a program that only the user can name, and `file-crash`, `file-damage` and `action` another
-        // system. `hold`, `message`, `preempt` and `burst` have to be named. The node lacks the operations of ten workloads.
-        let pairs = (registry::WORKLOADS.iter().count() - 10) * (registry::nemeses().iter().count() - 8);
+        // system. `hold`, `message`, `preempt` and `burst` have to be named, and so does `health`.
+        // The node lacks the operations of ten workloads.
+        let pairs = (registry::WORKLOADS.iter().count() - 11) * (registry::nemeses().iter().count() - 8);
         assert_eq!(all.len(), 2 * pairs);
         assert_eq!(all.iter().collect::<BTreeSet<_>>().len(), all.len(), "no test comes twice");
         assert!(all[..pairs].iter().all(|(.., seed)| *seed == 5) && all[pairs..].iter().all(|(.., seed)| *seed == 6));

@@ -89,6 +89,7 @@ impl Context<'_> {
             "election_timeout" | "heartbeat" | "snapshot_bytes" if !profile.takes_tuning => {
                 "on the nodes of this system, which have their own settings"
             }
+            "rate" | "concurrency" | "operation_timeout" | "reads" if test.checks_only_health() => "on health checks",
             "reads" if has_commands => "on commands",
             "reads" if reads_at_leader && !profile.has_seeded_bugs => "here: only the built-in store has this mode",
             "operation_timeout" if has_commands => "on commands; `timeout` in [commands] limits them",

@@ -1,8 +1,12 @@
 //! Reads all files that a test depends on once, and then plans any number of tests from them.
 
 use crate::{
-    Options, TestOptions, commands, config, planning::validated, reproduce, schedule::ScheduleFile,
-    system_defaults::SystemDefaults, system_file,
+    Options, TestOptions, commands, config,
+    planning::validated,
+    reproduce,
+    schedule::ScheduleFile,
+    system_defaults::{self, SystemDefaults},
+    system_file,
 };
 use std::{
     collections::BTreeMap,
@@ -11,11 +15,11 @@ use std::{
 };
 use whitewater_engine::{
     nemesis::{self, PlannedFault, Targets},
-    system::System,
+    system::{Profile, System},
 };
 use whitewater_model::{
     shell::quote,
-    test::{Commands, RunSpec, SystemFile},
+    test::{Commands, HEALTH, RunSpec, SystemFile},
 };
 
 /// The settings that the user has chosen, and their system.
@@ -62,9 +66,16 @@ impl Planner {
         let named = options.clone().or(&config::completed([&of_user])?).base.system.unwrap_or_default();
         let (system, system_file) = system_file::chosen(&named)?;
         let defaults = SystemDefaults::of(system_file.as_ref())?;
+        let profile = Profile::flags_of(&*system);
         let of_variant = |variant: Option<String>| {
-            let of_files = config::completed([&defaults.settings(variant.as_deref()), &of_user])?;
-            Ok((variant, options.clone().or(&of_files)))
+            let of_system = defaults.settings(variant.as_deref());
+            let mut settings = options.clone().or(&config::completed([&of_system, &of_user])?);
+            let lacks_workload = profile.has_server && !profile.has_client && settings.commands.is_none();
+            if lacks_workload || settings.workload.as_deref() == Some(HEALTH) {
+                settings =
+                    options.clone().or(&config::completed([&system_defaults::for_health(), &of_system, &of_user])?);
+            }
+            Ok((variant, settings))
         };
         let settings = defaults.variants().map(Some).chain([None]).map(of_variant).collect::<Result<_, String>>()?;
         Ok(Planner { system, defaults, chosen, system_file, schedule, settings })
@@ -197,7 +208,7 @@ mod tests {
         assert_eq!((named.nodes, named.rate, named.concurrency), (5, Some(8.0), 4));
         assert!(planned("--variant lage").expect_err("a typo").ends_with("did you mean `large`?"));
         assert!(planned("--role prox").expect_err("a typo").ends_with("did you mean `proxy`?"));
-        assert!(planned("--nodes 14").expect_err("too many").ends_with("between 1 and 13"));
+        assert!(planned("--nodes 15").expect_err("too many").ends_with("between 1 and 14"));
     }
 
     #[test]

@@ -21,11 +21,11 @@ use whitewater_engine::{
 use whitewater_model::{
     nearest,
     span::TIME_LIMIT_MAX,
-    test::{ANY_READS, Commands, NetworkKind, RunSpec, STALE_READS, StartTime, SystemFile, Test, User},
+    test::{ANY_READS, Commands, HEALTH, NetworkKind, RunSpec, STALE_READS, StartTime, SystemFile, Test, User},
 };
 
 /// The greatest number of nodes. There is a proxy for every directed link, so more nodes would overload a machine.
-const NODES_MAX: usize = 15;
+const NODES_MAX: usize = 16;
 pub const CONCURRENCY_MAX: usize = 1000;
 /// The rate that stands for "as many as possible" in a simulation, where computing takes no time and so sets no limit.
 const SIMULATED_RATE: f64 = 1500.0;
@@ -100,7 +100,10 @@ pub(crate) fn validated(
     let nodes_max = if profile.conventions.demands_service { nodes_max.min(NODES_MAX) } else { nodes_max };
     let workload = registry::WORKLOADS.find("workload", &settings.workload.expect(BUILT_IN))?;
     let commands = match (workload == Commands::NAME, settings.commands) {
-        (false, _) if !profile.has_client => {
+        (false, _) if workload == HEALTH && !(profile.has_server && profile.has_user_probes) => {
+            return Err(format!("the workload {HEALTH} needs a system file with `ready`"));
+        }
+        (false, _) if workload != HEALTH && !profile.has_client => {
             return Err(format!(
                 "the file of {} has neither [client] nor [http], so a test needs --commands",
                 system.spec().name

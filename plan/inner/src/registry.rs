@@ -85,6 +85,7 @@ pub const WORKLOADS: Names = names(&[
     ("g-counter", "for nodes of Maelstrom: add to one counter at any node; every node has to end with the sum"),
     ("pn-counter", "the same, with negative numbers"),
     ("commands", "start the files of the folder that --commands names; none may fail by itself"),
+    ("health", "repeat the health check of each node; each has to succeed again after each fault"),
 ]);
 
 pub const CHECKERS: Names = names(&[
@@ -119,6 +120,7 @@ pub const CHECKERS: Names = names(&[
     ("write-cycles", "the last values at each node fit an order of the transactions"),
     ("echo", "each text comes back unchanged"),
     ("commands", "no file of --commands fails by itself"),
+    ("health", "the health check of each service succeeds again after the faults"),
     ("assertions", "no assertion of a node or a command fails"),
     ("reached", "with --require-assertions, each assertion is reached (exit code 3 if not)"),
     ("protocol", "each line that a node of Maelstrom prints is a message"),
@@ -357,6 +359,7 @@ pub fn workload(name: &str, test: &RunSpec) -> Option<Box<dyn Workload>> {
         // As in Maelstrom, logs are polled for the whole time once more after the wait.
         "kafka" => Some(Box::new(workloads::Kafka { recovery: whole_recovery })),
         "commands" => Some(Box::new(workloads::CommandFiles(test.commands.clone()?))),
+        "health" => Some(Box::new(workloads::HealthChecks)),
         "echo" => Some(Box::new(workloads::Echo)),
         _ => None,
     }

@@ -83,7 +83,8 @@ pub(crate) fn command(test: &RunSpec, faults: &str, is_in_file: impl Fn(&str) ->
         ("fail_fast", test.fail_fast.to_string()),
     ];
     let is_needed = |(name, value): &(&str, String)| {
-        let is_always = ALWAYS.contains(name) || is_in_file(name) && value != "false";
+        let is_always = ALWAYS.contains(name) && (*name == "nodes" || !test.checks_only_health())
+            || is_in_file(name) && value != "false";
         !value.is_empty() && (is_always || config::DEFAULTS.get(*name) != Some(value))
     };
     let options: String = settings.into_iter().filter(is_needed).map(|(name, value)| option(name, &value)).collect();

@@ -17,7 +17,7 @@ use whitewater_engine::{
 };
 use whitewater_model::{
     store::read_text,
-    test::{RunSpec, Test},
+    test::{HEALTH, RunSpec, Test},
 };
 use whitewater_search::search::{self, Accepted, Finding, Settings, Space, Variants};
 
@@ -69,7 +69,7 @@ impl VariantPlanner {
             }))
         };
         let workloads = registry::WORKLOADS;
-        let all = || workloads.iter().map(|(name, _)| name);
+        let all = || workloads.iter().map(|(name, _)| name).filter(|name| *name != HEALTH);
         // The default workload may not fit the promise.
         let usual = with(named.and_then(|names| names.split(',').next()))
             .or_else(|error| all().filter(|_| named.is_none()).find_map(|name| with(Some(name)).ok()).ok_or(error))?;
@@ -80,7 +80,7 @@ impl VariantPlanner {
         };
         let reads_anywhere = system.profile(&usual).offers_any_reads;
         let is_promised = |reads| reads == ReadConsistency::Leader || reads_anywhere;
-        let is_fixed = !search::Planner::is_free(&self, "workload") || usual.commands.is_some();
+        let is_fixed = !search::Planner::is_free(&self, "workload") || !usual.has_clients();
         let workloads = match named.or(is_fixed.then_some(&usual.workload)) {
             Some(names) => {
                 names.split(',').map(|name| reads(name).map(|_| name.trim().to_owned())).collect::<Result<_, _>>()?

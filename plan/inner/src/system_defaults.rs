@@ -7,7 +7,7 @@ use toml::Table;
 use whitewater_model::{
     nearest, seed,
     span::Span,
-    test::{Maelstrom, SystemFile, TEMPLATES},
+    test::{HEALTH, Maelstrom, SystemFile, TEMPLATES},
 };
 use whitewater_systems::described::Pinned;
 
@@ -146,6 +146,12 @@ impl SystemDefaults {
         settings.extend(variant.and_then(|name| self.variants.get(name)).map(|it| it.test.clone()).unwrap_or_default());
         settings
     }
+}
+
+/// Returns the defaults of a system that has a server, but neither a client nor commands.
+pub(crate) fn for_health() -> Table {
+    let settings = [("workload", HEALTH), ("nemesis", "kill,stop,pause,partition,power")];
+    settings.into_iter().map(|(name, value)| (name.to_owned(), value.into())).collect()
 }
 
 /// Returns the defaults that follow from the table `maelstrom`.

@@ -81,6 +81,10 @@ impl Activity {
         *self.last_fault.borrow() > Some(time)
     }
 
+    pub(super) fn last_heal(&self) -> Option<Instant> {
+        *self.last_heal.borrow()
+    }
+
     pub async fn await_heal(&self) {
         let _never_closed = self.last_heal.subscribe().changed().await;
     }

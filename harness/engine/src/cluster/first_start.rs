@@ -14,6 +14,22 @@ type Stages = watch::Sender<BTreeMap<String, Condition>>;
 /// Gets the name of each node that is ready, or whose job is complete.
 type Tell<'a> = &'a (dyn Fn(&str) + Sync);
 
+/// A mistake in the set-up, because no fault has come before it.
+#[derive(Debug, thiserror::Error)]
+#[error("the job `{role}` {failure}; its last words:\n{output}")]
+pub(crate) struct FailedJob {
+    role: String,
+    failure: String,
+    output: String,
+}
+
+impl FailedJob {
+    pub fn of(error: &WorldError) -> Option<&FailedJob> {
+        let WorldError::Unprepared(error) = error else { return None };
+        error.get_ref()?.downcast_ref()
+    }
+}
+
 impl Cluster {
     /// Starts the processes of all nodes for the first time.
     pub(crate) async fn launch(&self) -> Result<(), WorldError> {
@@ -119,9 +135,8 @@ impl Cluster {
             self.sleep(JOB_PAUSE).await;
             pid = self.restart(node)?;
         };
-        let (role, output) = (self.test.role_name(node), self.last_output(node));
-        let sentence = format!("the job `{role}` on {node} {failure}; its last words:\n{output}");
-        Err(WorldError::Unprepared(io::Error::new(io::ErrorKind::InvalidInput, sentence)))
+        let (role, output) = (self.test.role_name(node).to_owned(), self.last_output(node));
+        Err(WorldError::Unprepared(io::Error::other(FailedJob { role, failure, output })))
     }
 
     async fn prepare(&self, limit: Duration) -> Result<(), WorldError> {

@@ -9,7 +9,8 @@ use crate::{
 };
 use std::{collections::BTreeSet, io, time::Duration};
 
-const SAMPLE_INTERVAL: Duration = Duration::from_millis(100);
+/// To list the ports of a node, the kernel goes through the connections of the whole machine.
+pub(super) const SAMPLE_INTERVAL: Duration = Duration::from_millis(200);
 /// The number of samples in a row that show a node at work. An idle one wakes up now and then, too.
 const BUSY_SAMPLES: u32 = 3;
 /// How long a node has to be quiet if it listens, if it does not, and if it does not although it exposes a port.

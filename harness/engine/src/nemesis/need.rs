@@ -95,7 +95,7 @@ impl Need {
             Need::SimulatedTcp => {
                 test.deterministic && test.network != NetworkKind::Pipes && Need::Links.is_met(system, test)
             }
-            Need::Rate => test.rate.is_some_and(|rate| rate > 0.0) && test.commands.is_none(),
+            Need::Rate => test.rate.is_some_and(|rate| rate > 0.0) && test.has_clients(),
             Need::Links => Profile::flags_of(system).has_links,
             Need::Members => system.capabilities().membership.is_some(),
             Need::Transfer => system.capabilities().membership.is_some_and(|members| members.can_transfer()),

@@ -17,7 +17,7 @@ use super::{
 use crate::{
     checker::{Results, judge::message},
     client::Endpoint,
-    cluster::Cluster,
+    cluster::{Cluster, FailedJob},
     exit::Exit,
     machine,
     nemesis::PlannedFault,
@@ -180,6 +180,9 @@ async fn begin(
 }
 
 fn not_started(error: WorldError) -> RunError {
+    if let Some(job) = FailedJob::of(&error) {
+        return RunError::Refused(job.to_string());
+    }
     match error.cannot_start() {
         Some(mistake) => RunError::Refused(mistake.to_string()),
         None => error.into(),

@@ -85,6 +85,11 @@ pub trait Inspector: Sync {
         None
     }
 
+    /// Checks the health of a node anew, if its status may rest on an earlier check. The caller limits the time.
+    fn health_check(&self, _node: &NodeSpec) -> Option<BoxFuture<'static, io::Result<()>>> {
+        None
+    }
+
     /// Reads a node's own copy of the data, if it has one that can be read. The caller limits the time.
     fn dump(&self, _node: &NodeSpec) -> Option<BoxFuture<'static, io::Result<Dump>>> {
         None

@@ -63,9 +63,17 @@ pub struct RoleSpec {
     pub lacks_health_check: bool,
     /// The TCP ports on which such a node may be going to listen.
     pub exposed_ports: Vec<u16>,
+    /// Whether the check of a node shows only that it has started, as a line of its output does.
+    pub checks_only_start: bool,
+    /// Whether the check has to succeed again after the faults of any workload.
+    pub must_regain_health: bool,
 }
 
 impl RoleSpec {
+    pub fn can_repeat_check(&self) -> bool {
+        !self.lacks_health_check && !self.checks_only_start
+    }
+
     pub fn is_supervised(&self) -> bool {
         self.restart != Restart::Never
     }

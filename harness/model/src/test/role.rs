@@ -100,6 +100,12 @@ impl Test {
         self.role_of(node).map_or(FIRST_ROLE, |role| &role.name)
     }
 
+    /// Returns whether the first role has a single node beside others, so that faults have no reason to prefer it.
+    #[doc(hidden)]
+    pub fn is_stack(&self) -> bool {
+        self.nodes > 1 && self.first_nodes().len() == 1
+    }
+
     /// Returns whether drawn faults may hit a role, or the first one.
     #[doc(hidden)]
     pub fn aims_at(&self, role: Option<&str>) -> bool {

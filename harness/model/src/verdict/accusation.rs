@@ -5,7 +5,7 @@ use crate::{
     checker::{CheckResult, Violation, Witness, assertions, judge::is_gate},
     crash,
     symptom::{RECOVERY, Symptom},
-    test::Commands,
+    test::{Commands, HEALTH},
 };
 use serde::{Deserialize, Serialize};
 
@@ -57,7 +57,8 @@ impl Accusation {
 
     /// Returns whether a program has failed, and no operation or message proves a violation.
     pub fn is_of_program(&self) -> bool {
-        [PROCESSES, LOGS, OWN_CHECK, Commands::NAME, assertions::NAME, RECOVERY].contains(&self.checker.as_str())
+        [PROCESSES, LOGS, OWN_CHECK, HEALTH, Commands::NAME, assertions::NAME, RECOVERY]
+            .contains(&self.checker.as_str())
     }
 
     /// Returns whether both may come from one bug.

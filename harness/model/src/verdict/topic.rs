@@ -29,6 +29,9 @@ pub enum Topic {
     StalledCommand { command: String, has_succeeded: bool, stall: Stall },
     NotWorkingAgain { key: String },
     UnknownMembers,
+    OnlyHealth,
+    NoHealthCheck { roles: Vec<String> },
+    HealthAfterDamage,
     // Only stored files have such a topic. It is shown and counted, and decides nothing.
     Retired { sentence: String },
 }
@@ -79,6 +82,14 @@ impl fmt::Display for Topic {
             Topic::StalledCommand { command, stall, .. } => &format!("{command} never succeeded: {stall}"),
             Topic::NotWorkingAgain { key } => &format!("`{key}` was not seen to work again after the faults"),
             Topic::UnknownMembers => "a change of the members was not undone, so not every node had to recover",
+            Topic::OnlyHealth => {
+                "only the health of the services was checked, and none of their data or answers; --commands adds a workload"
+            }
+            Topic::NoHealthCheck { roles } => &format!(
+                "without a health check, it was enough for these roles to start and keep running: {}",
+                roles.join(", ")
+            ),
+            Topic::HealthAfterDamage => "a service stayed unhealthy, which damage that was not undone may explain",
             Topic::Retired { sentence } => sentence,
         };
         f.write_str(sentence)

@@ -174,6 +174,7 @@ impl Search<'_> {
         let limit = space.usual.fail_over();
         // Without a gap, the kill has hit no leader. The gaps of an application come from its low rate.
         let gap = Some(first.longest_gap).filter(|gap| *gap > limit / 25 && !space.system.spec().is_application());
+        let gap = gap.filter(|_| !space.usual.checks_only_health());
         let fail_over = first.fail_over.or(gap).unwrap_or(limit / 4).clamp(limit / 10, limit);
         let in_ms = |time: Duration| Span(Duration::from_millis(time.as_millis() as u64));
         Ok(Some(Measurements {

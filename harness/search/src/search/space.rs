@@ -107,7 +107,7 @@ impl Space {
 
     /// Returns whether the rates of trials follow from the measured one.
     pub(super) fn varies_rate(&self) -> bool {
-        self.is_free("rate")
+        self.is_free("rate") && !self.usual.checks_only_health()
     }
 
     /// Returns whether the search may choose the targets and the times of faults.
@@ -203,6 +203,7 @@ fn kinds(usual: &RunSpec, system: &dyn System, are_named: bool) -> Result<Vec<&'
     let has_peers = usual.nodes > 1;
     families.retain(|family| {
         let is_excluded = !has_disk_faults && family.uses(Equipment::Disks)
+            || family.needs(Need::ClientLinks) && usual.checks_only_health()
             // A lease is safe only while clocks keep their speed.
             || family.needs(Need::Clock) && usual.reads.as_deref() == Some("lease")
             || usual.elections_max.is_some() && !family.kinds.iter().all(|kind| kind.traits.is_quiet);

@@ -323,6 +323,11 @@ impl Inspector for DescribedSystem {
         Some(Box::new(LeaderPoller { source: self.leader_source(&node)?, node, has_named_leader: false }))
     }
 
+    fn health_check(&self, spec: &NodeSpec) -> Option<BoxFuture<'static, io::Result<()>>> {
+        let node = self.node(|node| node.name == spec.name).ok()?;
+        Some(Box::pin(async move { node.check_health().await }))
+    }
+
     fn dump(&self, spec: &NodeSpec) -> Option<BoxFuture<'static, io::Result<Dump>>> {
         self.node(|node| node.name == spec.name).ok()?.dump(&self.description.client)
     }

@@ -185,10 +185,7 @@ impl Node {
             Ready::Log(_) => Err(io::Error::other("the node has not printed this text")),
             Ready::Command(_) if self.questions.is_ready.load(Relaxed) => Ok(()),
             Ready::Command(command) => {
-                let mut errand = Errand { view: host, ..self.errand("ready", command, &self.probe_values()) };
-                if self.may_lack_ready_program() {
-                    errand.failed_starts = Arc::default();
-                }
+                let errand = self.ready_errand(command);
                 let limit = self.command_limit;
                 let question = async move {
                     let answer = errand.run(limit).await;
@@ -200,6 +197,26 @@ impl Node {
                 Ok(())
             }
         }
+    }
+
+    /// Runs the check `ready`, even if it has succeeded before. The caller limits the time.
+    pub async fn check_health(&self) -> io::Result<()> {
+        let ready = &self.description.ready;
+        let Ready::Command(command) = ready else {
+            return self.check_ready().await.map_err(|error| io::Error::other(format!("`ready` is {ready}: {error}")));
+        };
+        self.ready_errand(command).run(Duration::MAX).await?;
+        self.questions.is_ready.store(true, Relaxed);
+        Ok(())
+    }
+
+    fn ready_errand(&self, command: &CommandLine) -> Errand {
+        let host = self.control.ip();
+        let mut errand = Errand { view: host, ..self.errand("ready", command, &self.probe_values()) };
+        if self.may_lack_ready_program() {
+            errand.failed_starts = Arc::default();
+        }
+        errand
     }
 
     /// Returns whether it is no mistake yet if the command `ready` cannot start.

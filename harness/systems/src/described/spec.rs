@@ -48,6 +48,8 @@ fn role(description: &Description, node: &NodeDescription) -> RoleSpec {
         stop_grace: node.stop_grace.map(|Span(time)| time),
         depends_on: description.start_conditions(node),
         lacks_health_check: node.ready == Ready::Running,
+        checks_only_start: matches!(node.ready, Ready::Log(_)),
+        must_regain_health: node.image.is_some(),
         exposed_ports: node.exposed_ports.clone(),
     }
 }

@@ -2,6 +2,7 @@
 
 mod commands;
 mod determinism;
+mod health;
 mod keys;
 mod operations;
 mod resource;

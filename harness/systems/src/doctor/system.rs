@@ -32,14 +32,14 @@ const PAUSE: Duration = Duration::from_millis(100);
 /// The factor by which a failover may exceed its limit before the wait ends. A measured time helps more than "too slow".
 const OVERTIME: u32 = 3;
 
-struct Lines<'a> {
+pub(super) struct Lines<'a> {
     print: &'a dyn Fn(&str),
     is_wrong: &'a Cell<bool>,
 }
 
 impl Lines<'_> {
     /// Prints the outcome of a step, and returns whether it has worked.
-    fn say(&self, step: &str, outcome: Result<String, String>) -> bool {
+    pub fn say(&self, step: &str, outcome: Result<String, String>) -> bool {
         let (Ok(text) | Err(text)) = &outcome;
         let word = if outcome.is_ok() { "ok" } else { "wrong" };
         (self.print)(&format!("{word:8} {step}: {}", text.trim_end().replace('\n', "\n         ")));
@@ -48,7 +48,7 @@ impl Lines<'_> {
     }
 }
 
-fn since(start: Instant) -> String {
+pub(super) fn since(start: Instant) -> String {
     rounded(start.elapsed())
 }
 
@@ -69,6 +69,12 @@ pub async fn examine(
     is_wrong: &Cell<bool>,
 ) {
     let lines = &Lines { print, is_wrong };
+    if test.checks_only_health() {
+        print(
+            "note     workload: without a client or --commands, a test checks only that the services become healthy again",
+        );
+        return super::health::examine(test, system, run, lines).await;
+    }
     let (kinds, parts) = operations::offered(|kind, function| system.offers(kind.defining(function), function));
     if let Some(workload) = usual.take_if(|_| test.commands.is_some()) {
         lines.say("commands", super::commands::try_all(test, Arc::clone(&system), workload, run).await);
@@ -134,6 +140,11 @@ pub async fn examine(
         () = steps => {}
         never = cluster.restart_stopped() => match never {},
     }
+    finish(&cluster, lines).await;
+}
+
+/// Reports the nodes that have crashed, and stops the others.
+pub(super) async fn finish(cluster: &Cluster, lines: &Lines<'_>) {
     for exit in cluster.unexpected_exits() {
         lines.say("processes", Err(format!("{}; its last output:\n{}", exit.summary(), exit.last_output)));
     }

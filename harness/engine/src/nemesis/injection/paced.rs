@@ -7,9 +7,14 @@
 use super::{
     FAMILIES, PlannedFault, Sink, are_named,
     run::{NemesisContext, POLL_NS},
-    step::{Purpose, Step, steps},
+    step::{self, Purpose, Step},
 };
-use crate::{cluster::Cluster, future::join_all, history::Fault, test::Pacing};
+use crate::{
+    cluster::{Cluster, health::CHECK_INTERVAL},
+    future::join_all,
+    history::Fault,
+    test::Pacing,
+};
 use std::{
     convert::Infallible,
     future::pending,
@@ -43,11 +48,13 @@ pub(crate) async fn run_paced(
     sink: &dyn Sink,
     run: &dyn PacedRun,
 ) -> Vec<Fault> {
-    let families = FAMILIES.iter().map(|family| {
-        let faults: Vec<_> = plan.iter().filter(|fault| fault.kind.family().name == family.name).collect();
-        steps(&faults, cluster.test(), cluster.profile().names_leader, are_named(cluster.test(), cluster.system()))
-    });
-    let families: Vec<Vec<Step>> = families.filter(|steps| !steps.is_empty()).collect();
+    let (system, test) = (cluster.system(), cluster.test());
+    let of_family = |name| Vec::from_iter(plan.iter().filter(|fault| fault.kind.family().name == name));
+    let drawn =
+        Vec::from_iter(FAMILIES.iter().map(|family| of_family(family.name)).filter(|faults| !faults.is_empty()));
+    let (names_leader, are_named) = (cluster.profile().names_leader, are_named(test, system));
+    let families =
+        Vec::from_iter(drawn.iter().map(|faults| step::of_family(faults, system, test, names_leader, are_named)));
     let pacer = &Pacer {
         context: NemesisContext::new(plan.len() + families.len(), cluster, epoch, stop, sink),
         run,
@@ -55,6 +62,9 @@ pub(crate) async fn run_paced(
         next_id: AtomicU64::new(0),
         unfinished: AtomicUsize::new(families.len()),
     };
+    if test.checks_only_health() && !test.leave_broken {
+        return pacer.one_at_a_time(&step::for_health(&drawn, system, test)).await;
+    }
     if families.is_empty() {
         run.finish();
     }
@@ -78,6 +88,28 @@ struct Pacer<'a> {
 }
 
 impl Pacer<'_> {
+    /// Begins each fault when all nodes are healthy, because it might repair what the last one has broken. The steps are
+    /// repeated until the time limit.
+    async fn one_at_a_time(&self, steps: &[Step]) -> Vec<Fault> {
+        let (context, cluster) = (&self.context, self.context.cluster);
+        let limit = cluster.test().time_limit_ms * 1_000_000;
+        let has_target = |step: &&Step| !step.fault.nodes.iter().any(|node| cluster.has_completed(node));
+        let steps = Vec::from_iter(steps.iter().filter(has_target));
+        let mut faults = Vec::new();
+        for (position, step) in steps.iter().cycle().enumerate() {
+            // A service may notice a fault only after it is over.
+            let noticed = cluster.now() + CHECK_INTERVAL / 2;
+            let is_healthy = self.until(u64::MAX, || cluster.is_healthy_since(noticed)).await;
+            let is_due = position == 0 || step.is_required && position < steps.len();
+            if !is_healthy || context.is_over() || !is_due && context.now() + step.length_ns > limit {
+                break;
+            }
+            faults.push(self.inject(step, u64::MAX, None).await);
+        }
+        self.run.finish();
+        faults
+    }
+
     async fn family(&self, steps: &[Step]) -> Vec<Fault> {
         let (context, test) = (&self.context, self.context.cluster.test());
         let limit = test.time_limit_ms * 1_000_000;

@@ -1,8 +1,12 @@
 //! Turns the drawn faults of a family into the steps of a [paced run](crate::nemesis::run_paced). This module is pure.
 
-use super::{Aim, Family, Need, PlannedFault, Target, role::ACTION};
+use super::{
+    Aim, Family, Need, PlannedFault, Target,
+    role::{self, ACTION},
+};
 use crate::{
     net::grudge::Shape,
+    system::System,
     test::{Pacing, Test},
 };
 use std::collections::BTreeSet;
@@ -11,6 +15,11 @@ use std::collections::BTreeSet;
 const AT_LEADER: [usize; 2] = [0, 2];
 /// Of this number of other faults that aim at the leader, one stays short.
 const ONE_SHORT_IN: u64 = 2;
+
+/// The least number of nodes that can do without one of them.
+const SMALL_CLUSTER: usize = 3;
+/// The least length of a fault in a test of health, in ns. Several checks have to meet it.
+const NOTICED_NS: u64 = 2_500_000_000;
 
 /// A fault, without the time at which it begins.
 #[derive(Clone, Debug)]
@@ -36,11 +45,74 @@ pub enum Purpose {
 
 /// Returns the steps for the faults of one family, which are in the order of their start. `are_named` is false for the
 /// nemeses of `all` or a swarm.
-pub(crate) fn steps(faults: &[&PlannedFault], test: &Test, names_leader: bool, are_named: bool) -> Vec<Step> {
+pub(crate) fn of_family(
+    faults: &[&PlannedFault],
+    system: &dyn System,
+    test: &Test,
+    names_leader: bool,
+    are_named: bool,
+) -> Vec<Step> {
+    let is_aimed = test.role.is_some() || test.process.is_some();
+    // Each member of a cluster may have a role of its own.
+    let may_be_cluster = test.is_stack() && test.nodes >= SMALL_CLUSTER && !system.spec().is_application();
+    let members = if test.can_hit_leader() {
+        test.first_nodes()
+    } else if may_be_cluster && !is_aimed && !names_leader {
+        test.node_names()
+    } else {
+        Vec::new()
+    };
+    let mut steps = steps(faults, test, &members, names_leader, are_named);
+    let has_turns = steps.iter().any(|step| step.purpose == Purpose::Turn);
+    if test.is_stack() && test.pacing == Some(Pacing::Open) && are_named && !is_aimed && !has_turns {
+        for (step, fault) in steps.iter_mut().zip(at_each_node(faults, system, test)) {
+            (step.fault, step.is_required) = (fault, true);
+        }
+    }
+    steps
+}
+
+/// Returns the steps of a test of health, in which each family hits each node once.
+pub(crate) fn for_health(families: &[Vec<&PlannedFault>], system: &dyn System, test: &Test) -> Vec<Step> {
+    let mut faults = Vec::new();
+    for (position, family) in families.iter().enumerate() {
+        let mut own = at_each_node(family, system, test);
+        if own.is_empty() {
+            own.extend(family.iter().map(|fault| (*fault).clone()));
+        }
+        // A short test reaches as many families and nodes as it can.
+        let first = position % own.len().max(1);
+        own.rotate_left(first);
+        faults.extend(own.into_iter().enumerate());
+    }
+    faults.sort_by_key(|(round, _)| *round);
+    let step = |(_, fault): (usize, PlannedFault)| Step {
+        gap_ns: 0,
+        length_ns: (fault.end_ns - fault.start_ns).max(NOTICED_NS),
+        purpose: Purpose::Plain,
+        is_required: test.pacing == Some(Pacing::Open),
+        fault,
+    };
+    faults.into_iter().map(step).collect()
+}
+
+/// Aims one of the faults of a family at each node that can have it. Returns none if the family chooses its own nodes.
+fn at_each_node(faults: &[&PlannedFault], system: &dyn System, test: &Test) -> Vec<PlannedFault> {
+    let mut aimed = Vec::new();
+    for (node, drawn) in test.node_names().into_iter().zip(faults.iter().cycle()) {
+        if !drawn.kind.needs.starts_programs() && role::candidates(drawn, system, test).contains(&node) {
+            aimed.extend(PlannedFault { aim: Aim::Named, nodes: vec![node], ..(*drawn).clone() }.checked(test));
+        }
+    }
+    aimed
+}
+
+/// `members` are the nodes of which one may lead.
+fn steps(faults: &[&PlannedFault], test: &Test, members: &[String], names_leader: bool, are_named: bool) -> Vec<Step> {
     let Some(family) = faults.first().map(|fault| fault.kind.family()) else { return Vec::new() };
-    let wants_fail_over = test.can_hit_leader() && family.fails_over();
+    let wants_fail_over = members.len() > 1 && family.fails_over();
     let (turns, turn_ns) =
-        if wants_fail_over && !names_leader { turns(family.name, test, are_named) } else { (Vec::new(), 0) };
+        if wants_fail_over && !names_leader { turns(family.name, test, members, are_named) } else { (Vec::new(), 0) };
     let actions: BTreeSet<_> = faults.iter().filter_map(|fault| fault.parameters.name(ACTION.name)).collect();
     let required = match test.pacing {
         Some(Pacing::Open) if !are_named => turns.len().max(1),
@@ -82,14 +154,14 @@ fn removes_leader(fault: &PlannedFault) -> bool {
 
 /// Returns the nodes that a family hits in turn, and for how long, in ns. The nemeses of `all` or a swarm share the nodes.
 /// There are no turns if they would take all of a fixed time limit without a fail-over for each nemesis.
-fn turns(family: &str, test: &Test, are_named: bool) -> (Vec<String>, u64) {
+fn turns(family: &str, test: &Test, members: &[String], are_named: bool) -> (Vec<String>, u64) {
     let families: Vec<&str> = Family::all_of(test).filter(|it| it.fails_over()).map(|it| it.name).collect();
     let (position, sharing) = match families.iter().position(|name| *name == family) {
         Some(position) if !are_named => (position, families.len()),
         _ => (0, 1),
     };
-    let count = test.first_nodes().len().div_ceil(sharing);
-    let nodes = test.first_nodes().into_iter().cycle().skip(position * count).take(count).collect();
+    let count = members.len().div_ceil(sharing);
+    let nodes = members.iter().cycle().skip(position * count).take(count).cloned().collect();
     let (fail_over, gap) = (test.fail_over().as_nanos() as u64, test.nemesis_interval_ms * 1_000_000 / 2);
     // After the fail-over, clients have to work on both sides.
     let ample = fail_over + gap;
@@ -120,7 +192,7 @@ mod tests {
     }
 
     fn steps_of(test: &Test, names_leader: bool) -> Vec<Step> {
-        steps(&plan(test).iter().collect::<Vec<_>>(), test, names_leader, true)
+        steps(&plan(test).iter().collect::<Vec<_>>(), test, &test.first_nodes(), names_leader, true)
     }
 
     #[test]

@@ -10,7 +10,7 @@ use crate::{
     nemesis::{Family, FaultKind, Need},
     runner::Clock,
     store::RunDir,
-    test::Commands,
+    test::{Commands, HEALTH},
     verdict::{Gap, Harm, PROCESSES, Rule, Topic, Trouble},
 };
 use std::{
@@ -157,7 +157,7 @@ fn file_system(cluster: &Cluster, faults: &[Fault]) -> Option<(&'static str, Str
 pub(crate) fn add_to_explanations(sentence: &str, checkers: &mut BTreeMap<String, CheckResult>) {
     for (checker, result) in checkers {
         // Their later lines quote the program.
-        let is_quoting = [Commands::NAME, PROCESSES].contains(&checker.as_str());
+        let is_quoting = [Commands::NAME, PROCESSES, HEALTH].contains(&checker.as_str());
         for lines in result.violations.iter_mut().map(|violation| &mut violation.explanation) {
             match lines.first_mut().filter(|_| is_quoting) {
                 Some(first) => *first = format!("{sentence} {first}"),

@@ -17,7 +17,7 @@ use crate::{
     store::{Recorded, RunDir},
     system::{LogRules, Profile},
     test::RunSpec,
-    verdict::{Gap, Retry, Trouble},
+    verdict::{Gap, Judged, Retry, Trouble},
     world::UnexpectedExit,
 };
 
@@ -46,6 +46,7 @@ pub(crate) struct Progress {
     pub(crate) early_stop: Option<EarlyStop>,
     pub(crate) digests: Digests,
     pub(crate) replicas: Option<CheckResult>,
+    pub(crate) health: Option<Judged>,
     pub(crate) own_check: Option<CheckResult>,
 }
 

@@ -13,9 +13,11 @@ use crate::{
         judge::{is_gate, is_judged},
         raft_messages, replicas,
     },
-    history::Outcome,
+    cluster::Cluster,
+    history::{Fault, Outcome},
     nemesis,
     runner::workload::{actors::kind_of, long_values},
+    test::Pacing,
     verdict::{Gap, GapKind, LOGS, NETWORK, OWN_CHECK, PROCESSES, RECORD, Topic, Weight},
 };
 use std::collections::BTreeMap;
@@ -99,7 +101,7 @@ pub(crate) fn of_faults(facts: &Facts, record: &Record, coverage: &[Situation], 
     if !is_served(facts, record) {
         return Vec::new();
     }
-    let has_fail_overs = facts.profile.has_links && test.demands_service();
+    let has_fail_overs = facts.profile.has_links && test.demands_service() && !test.checks_only_health();
     let needed = match facts.are_named {
         // Without a fail-over, no other node can serve in place of one that is down.
         _ if !has_fail_overs || !kind_of(test).shows_service() || facts.are_scheduled => Service::Ever,
@@ -110,6 +112,10 @@ pub(crate) fn of_faults(facts: &Facts, record: &Record, coverage: &[Situation], 
     let remark = |sentence| Gap::remark(GapKind::Faults, sentence, false);
     let mut gaps = match test.demands_service() {
         true if facts.are_named && !is_undisturbed => Vec::new(),
+        // Idle services may send and store nothing.
+        true if test.checks_only_health() && untested.len() < test.nemesis.len() => {
+            untested.into_iter().map(remark).collect()
+        }
         true => of_nemeses(&untested, test.nemesis.len(), facts.are_named),
         // Many such nodes need no messages to each other, or only a few of their links.
         false => untested.into_iter().map(remark).collect(),
@@ -120,6 +126,24 @@ pub(crate) fn of_faults(facts: &Facts, record: &Record, coverage: &[Situation], 
         gaps.extend(missing.map(|missing| Gap::remark(GapKind::Faults, missing.sentence, missing.is_decisive)));
     }
     gaps
+}
+
+/// Names the roles whose turns the time limit of a test of health has cut off.
+pub(crate) fn of_spared_roles(cluster: &Cluster, faults: &[Fault]) -> Option<Gap> {
+    let test = cluster.test();
+    if !test.checks_only_health() || test.pacing != Some(Pacing::Limited) {
+        return None;
+    }
+    let mut roles = Vec::new();
+    for node in cluster.nodes().iter().filter(|node| !cluster.has_completed(node)) {
+        let has_hit = |name: &String| faults.iter().any(|fault| fault.nemesis == *name && fault.nodes.contains(node));
+        let role = test.role_name(node);
+        if test.aims_at(Some(role)) && !test.nemesis.iter().all(has_hit) && !roles.contains(&role) {
+            roles.push(role);
+        }
+    }
+    let sentence = format!("within --time-limit, not every nemesis hit these roles: {}", roles.join(", "));
+    (!roles.is_empty()).then(|| Gap::remark(GapKind::Faults, sentence, false))
 }
 
 /// Each nemesis that the user has named has to be tested. Of `all` or of a swarm, half are enough.

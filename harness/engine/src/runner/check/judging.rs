@@ -8,7 +8,7 @@ use crate::{
     },
     runner::workload::{actors::kind_of, early, roles::ReportedElections, traces::Traces},
     store::RunDir,
-    test::{Commands, Test},
+    test::{Commands, HEALTH, Test},
     verdict::{Accusation, Evidence, Judged, LOGS, NETWORK, OWN_CHECK, PROCESSES, RECORD},
     workload::Workload,
 };
@@ -159,6 +159,7 @@ fn check_programs(facts: &Facts, record: &Record, evidence: &mut Evidence) -> BT
     let all = [
         (PROCESSES, Some(crashes::judge(&facts.node_ends, facts.clock))),
         (LOGS, logs),
+        (HEALTH, facts.progress.health.clone()),
         (checker::replicas::NAME, facts.progress.replicas.clone().map(Judged::from)),
         (OWN_CHECK, facts.progress.own_check.clone().map(Judged::of_own_check)),
         (checker::assertions::NAME, assertions::judge(&facts.assertions, record)),

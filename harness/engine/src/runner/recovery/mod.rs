@@ -3,6 +3,7 @@
 pub(super) mod comeback;
 pub(super) mod digests;
 pub(super) mod final_reads;
+mod health;
 pub(super) mod laggards;
 mod pacing;
 pub(super) mod replicas;
@@ -41,10 +42,22 @@ impl TestRun<'_> {
         let core = &self.core(core.unwrap_or_else(|| self.certain_members(progress)));
         let served = self.await_core(core).await;
         let mut failures = Vec::from_iter(served.clone().err().map(|error| error.sentence));
-        tokio::select! {
+        let is_unhealthy = tokio::select! {
             biased;
-            () = told(&self.interrupt) => {}
-            missing = comeback::await_nodes(self.cluster, &core.names, healing) => failures.extend(missing),
+            () = told(&self.interrupt) => false,
+            is_accused = Box::pin(health::check(self.cluster, &core.names, clients.clock, progress)) => is_accused,
+        };
+        if is_unhealthy {
+            // The later checks would fail for the same reason.
+            progress.aftermath = Some(self.aftermath(core, served.as_ref().ok()));
+            return Ok(());
+        }
+        if !self.test.checks_only_health() {
+            tokio::select! {
+                biased;
+                () = told(&self.interrupt) => {}
+                missing = comeback::await_nodes(self.cluster, &core.names, healing) => failures.extend(missing),
+            }
         }
         let answers = served.as_ref().err().is_none_or(|error| error.outcome == Some(Outcome::Ok));
         let ending = Ending {

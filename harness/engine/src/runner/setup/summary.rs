@@ -27,7 +27,13 @@ pub fn summary(test: &Test) -> String {
         if test.roles.len() > 1 { format!(" ({})", roles.collect::<Vec<_>>().join(", ")) } else { String::new() };
     let (nodes, clients) =
         (plural(test.nodes as u64, "node", "nodes"), plural(test.concurrency as u64, "client", "clients"));
-    let size = if test.is_one_machine() { "one machine".to_owned() } else { format!("{nodes}{roles} · {clients}") };
+    let size = if test.is_one_machine() {
+        "one machine".to_owned()
+    } else if test.checks_only_health() {
+        format!("{nodes}{roles}")
+    } else {
+        format!("{nodes}{roles} · {clients}")
+    };
     let more = if test.pacing == Some(Pacing::Open) { OR_MORE } else { "" };
     let time = if test.deterministic { "virtual time · " } else { "" };
     format!("{system} · {workload} · {nemesis} · {size} · {time}{limit}{more}")

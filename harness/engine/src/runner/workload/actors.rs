@@ -1,6 +1,6 @@
-//! The interface between a run and the actors that perform its operations: clients, or the commands of `--commands`.
+//! The interface between a run and the actors that perform its operations: clients, commands or health checks.
 
-use super::client_actors::ClientKind;
+use super::{client_actors::ClientKind, health_actors::HealthKind};
 use crate::{
     checker::{Record, Remark, Situation},
     client::{Client, Endpoint},
@@ -20,10 +20,11 @@ use tokio::sync::watch::Receiver;
 /// The commands that have not succeeded, by the position of their invocation in the history.
 pub(crate) type CommandEnds = BTreeMap<u64, End>;
 
-/// Chooses between clients and commands. No other part of the runner does.
+/// Chooses between clients, commands and health checks. No other part of the runner does.
 pub(crate) fn kind_of(test: &Test) -> &dyn ActorKind {
     match &test.commands {
         Some(commands) => commands,
+        None if test.checks_only_health() => &HealthKind,
         None => &ClientKind,
     }
 }

@@ -90,7 +90,8 @@ impl TestRun<'_> {
         if !self.test.fail_fast {
             return pending().await;
         }
-        if self.workload.checkers().iter().all(|checker| checker.on_prefix() == OnPrefix::Nothing) {
+        let checkers = self.workload.checkers();
+        if !checkers.is_empty() && checkers.into_iter().all(|checker| checker.on_prefix() == OnPrefix::Nothing) {
             let name = self.workload.name();
             self.watchers.warn(format!("--fail-fast has no effect on the checkers of {name}, which need a whole run"));
         }

@@ -5,6 +5,7 @@ pub(super) mod client_actors;
 pub(super) mod clients;
 pub(super) mod commands;
 pub(super) mod early;
+mod health_actors;
 pub(super) mod long_values;
 pub(super) mod roles;
 pub(super) mod sightings;

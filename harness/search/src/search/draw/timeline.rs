@@ -40,7 +40,7 @@ pub struct Timeline {
     /// Whether the trial may have faults that last until availability is judged.
     pub tests_availability: bool,
     pub has_trace: bool,
-    /// The nodes of the first role, or those of the application if that is a single node of a dependency. In the present
+    /// The nodes of the first role, or all but the dependencies if that has a single node. In the present
     /// episode, the first one stands for the leader.
     pub nodes: Vec<String>,
     pub dependencies: Vec<String>,
@@ -69,18 +69,24 @@ impl Draw<'_> {
         let episodes = trial.faults.iter().filter_map(|fault| fault.parameters.name(EPISODE.name)?.parse().ok());
         let dependencies = dependencies(&*space.system, test);
         let own = Vec::from_iter(test.node_names().into_iter().filter(|node| !dependencies.contains(node)));
-        let is_first_passed_over =
-            matches!(&test.first_nodes()[..], [only] if dependencies.contains(only)) && !own.is_empty();
+        let names_leader = space.profile.names_leader || self.profile.shows_leader;
+        let nodes = if !test.is_stack() {
+            test.first_nodes()
+        } else if own.is_empty() {
+            test.node_names()
+        } else {
+            own
+        };
         Timeline {
             rng: seed::rng(self.rng.random(), "timeline"),
             kinds,
             fail_over: self.profile.fail_over.0.mul_f64(first_timeout(test) / first_timeout(&space.usual)),
             start: self.profile.start(),
-            names_leader: space.profile.names_leader || self.profile.shows_leader,
+            names_leader,
             has_bursts: false,
             tests_availability: trial.is_bearable && has_time,
             has_trace: space.profile.has_trace,
-            nodes: if is_first_passed_over { own } else { test.first_nodes() },
+            nodes,
             dependencies,
             load: self.effort.load,
             last_group: Group::Leader,
@@ -111,7 +117,7 @@ impl Timeline {
 
     pub fn begin_episode(&mut self) {
         self.episode += 1;
-        if !self.names_leader {
+        if !self.names_leader || self.trial.test.is_stack() {
             let first = self.rng.random_range(0..self.nodes.len());
             self.nodes.rotate_left(first);
         }

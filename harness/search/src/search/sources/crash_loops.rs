@@ -49,7 +49,11 @@ impl Source for CrashLoops {
         let plain = space.plain_settings(draw.seed);
         let trial = space.trial(Settings { workload, reads, snapshot_bytes, value_bytes, rate, ..plain })?;
         let spared = dependencies(&*space.system, &trial.test);
-        let mut nodes = if spared.is_empty() { trial.test.first_nodes() } else { trial.test.node_names() };
+        let mut nodes = if spared.is_empty() && !trial.test.is_stack() {
+            trial.test.first_nodes()
+        } else {
+            trial.test.node_names()
+        };
         nodes.retain(|node| !spared.contains(node));
         let absent = if nodes.len() > 1 && draw.rng.seldom() { nodes.choose(&mut draw.rng) } else { None };
         let mut timeline = draw.timeline(trial);

@@ -143,7 +143,7 @@ impl Entry {
 
     pub fn weight(&self, source: &dyn Source, space: &Space) -> u32 {
         let weight = match space.profile.has_server {
-            true if space.system.spec().is_application() => self.for_application,
+            true if space.system.spec().is_application() || space.usual.checks_only_health() => self.for_application,
             true => self.for_server,
             false => self.for_commands,
         };

@@ -1,4 +1,4 @@
-//! Trials of an application in which the nodes of one role go away and come back a few times, always in the same way. No other
+//! Trials of several services in which the nodes of one role go away and come back a few times, always in the same way. No other
 //! fault follows, because a restart would repair a worker that is stuck.
 
 use super::Source;
@@ -44,7 +44,9 @@ enum Novelty {
 impl Source for Outages {
     fn propose(&mut self, draw: &mut Draw<'_>, _: &mut Corpus) -> Result<Option<Trial>, String> {
         let space = draw.space;
-        if !space.system.spec().is_application() || !space.can_aim_at_roles() {
+        let has_services =
+            space.system.spec().is_application() || space.usual.is_stack() || space.usual.checks_only_health();
+        if !has_services || !space.can_aim_at_roles() {
             return Ok(None);
         }
         let Some(subject) = self.next(draw) else { return Ok(None) };

@@ -1,0 +1,130 @@
+//! Runs the health checks of nodes again, and decides when one has failed for too long. A check that begins before the end
+//! of a fault proves nothing against its node, because the fault may have hit the check itself.
+
+use super::Cluster;
+use crate::{lock, span::Span, world::ProcessState};
+use std::time::{Duration, Instant};
+use tokio::time::timeout;
+
+/// The pause between two checks of a node.
+pub(crate) const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// A check may wait on a connection that a fault has broken, or just be slow. So this time doubles whenever it runs out.
+const FIRST_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long a node without a health check has to run after it has failed under a supervisor.
+const STEADY: Duration = Duration::from_secs(5);
+
+#[derive(Default)]
+pub(super) struct Health {
+    /// When the last check began, if it has succeeded.
+    passed: Option<Instant>,
+    failing_since: Option<Instant>,
+    /// The number of checks without a fault that have run out of time since the last quick success.
+    timeouts: u32,
+    overdue: Option<Unhealthy>,
+}
+
+/// A node whose checks have failed for the whole limit, without a fault in that time.
+#[derive(Clone)]
+pub(crate) struct Unhealthy {
+    pub node: String,
+    pub since: Instant,
+    /// The error of the last check.
+    pub error: String,
+    pub last_output: String,
+}
+
+impl Cluster {
+    /// Returns how long the checks of a node may fail after a fault. It may have to do all that its first start did.
+    pub fn health_limit(&self) -> Duration {
+        self.restart_limit().max(self.start_limit())
+    }
+
+    /// Runs the check of a node once.
+    pub(crate) async fn check_health(&self, node: &str) -> Result<(), String> {
+        let (begun, limit) = (self.now(), self.health_limit());
+        let timeouts = lock(&self.health).get(node).map_or(0, |health| health.timeouts);
+        let patience = (FIRST_TIMEOUT * 2_u32.saturating_pow(timeouts)).min(limit);
+        let answer = timeout(patience, self.ask_health(node)).await;
+        let last_heal = self.activity.last_heal();
+        let is_calm = *self.activity.faults.borrow() == 0 && last_heal <= Some(begun);
+
+        let mut all = lock(&self.health);
+        let health = all.entry(node.to_owned()).or_default();
+        let error = match answer {
+            Ok(Ok(())) => {
+                (health.passed, health.failing_since) = (Some(begun), None);
+                if self.now() - begun < FIRST_TIMEOUT {
+                    health.timeouts = 0;
+                }
+                return Ok(());
+            }
+            Ok(Err(error)) => error,
+            Err(_) => {
+                health.timeouts += u32::from(is_calm);
+                format!("its check `ready` did not end within {}", Span(patience))
+            }
+        };
+        health.passed = None;
+        let first_failure = *health.failing_since.get_or_insert(begun);
+        let since = last_heal.map_or(first_failure, |heal| heal.max(first_failure));
+        if is_calm && begun >= since + limit && health.overdue.is_none() {
+            let last_output = self.last_output(node);
+            health.overdue = Some(Unhealthy { node: node.to_owned(), since, error: error.clone(), last_output });
+        }
+        Err(error)
+    }
+
+    async fn ask_health(&self, node: &str) -> Result<(), String> {
+        let state = self.state(node);
+        if self.has_completed(node) || self.is_between_rounds(node) {
+            return Ok(());
+        }
+        let last_failure = self.stops().into_iter().rfind(|stop| stop.exit.node == node && !stop.exit.status.success());
+        if let Some(stop) = last_failure.filter(|stop| stop.exit.noticed + STEADY > self.now())
+            && (state == ProcessState::Dead || !self.role_spec(node).can_repeat_check())
+        {
+            let said = stop.exit.last_output.trim_end().lines().next_back().unwrap_or_default();
+            return Err(format!("it keeps failing ({}): {said}", stop.exit.status));
+        }
+        if state != ProcessState::Running {
+            return Err(format!("it is {state}"));
+        }
+        let answer = match self.system.capabilities().inspector.health_check(self.spec(node)) {
+            Some(check) => check.await,
+            None => self.status(self.control_address(node)).await.map(drop),
+        };
+        answer.and_then(|()| self.check_ports(node)).map_err(|error| error.to_string())
+    }
+
+    /// Repeats the check of a node until it succeeds. A node that has crashed ends the wait: that is a violation already,
+    /// and the others may need that node.
+    ///
+    /// # Errors
+    /// If the node has stayed unhealthy, now or earlier in the run.
+    pub(crate) async fn await_health(&self, node: &str) -> Result<(), Unhealthy> {
+        loop {
+            if let Some(overdue) = lock(&self.health).get(node).and_then(|health| health.overdue.clone()) {
+                return Err(overdue);
+            }
+            if self.has_crashed_node() || self.check_health(node).await.is_ok() {
+                return Ok(());
+            }
+            self.sleep(CHECK_INTERVAL).await;
+        }
+    }
+
+    /// Returns whether a node is down after an end that no rule excuses.
+    pub fn has_crashed_node(&self) -> bool {
+        self.unexpected_exits().iter().any(|exit| self.state(&exit.node) == ProcessState::Dead)
+    }
+
+    pub(crate) fn has_unhealthy_node(&self) -> bool {
+        lock(&self.health).values().any(|health| health.overdue.is_some())
+    }
+
+    /// Returns whether the last check of each node began at this time or later, and has succeeded.
+    pub(crate) fn is_healthy_since(&self, time: Instant) -> bool {
+        let has_passed = |node: &String| lock(&self.health).get(node).is_some_and(|health| health.passed >= Some(time));
+        self.nodes().iter().all(|node| has_passed(node) || self.has_completed(node))
+    }
+}

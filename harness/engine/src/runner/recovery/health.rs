@@ -1,0 +1,87 @@
+//! The checker `health`: after the faults, the health check of each service has to succeed again.
+
+use crate::{
+    checker::{CheckResult, Violation, Witness},
+    cluster::{
+        Cluster,
+        health::{CHECK_INTERVAL, Unhealthy},
+    },
+    future::join_all,
+    mask::plain,
+    runner::{Clock, check::facts::Progress},
+    span::Span,
+    test::HEALTH,
+    verdict::{Gap, Identity, Judged, Origin, Topic},
+    words::plural,
+};
+use std::time::Duration;
+
+const LINES_QUOTED: usize = 8;
+
+/// Waits for those of these nodes whose health is demanded. Returns whether one is accused.
+pub(super) async fn check(cluster: &Cluster, nodes: &[String], clock: Clock, progress: &mut Progress) -> bool {
+    let is_only_check = cluster.test().checks_only_health();
+    let is_demanded = |node: &&String| {
+        let role = cluster.role_spec(node);
+        !cluster.has_completed(node) && (is_only_check || role.must_regain_health && role.can_repeat_check())
+    };
+    if is_only_check {
+        // A service may notice a fault only after it is over.
+        cluster.sleep(CHECK_INTERVAL).await;
+    }
+    let demanded = Vec::from_iter(nodes.iter().filter(is_demanded));
+    let answers = join_all(demanded.iter().map(|node| cluster.await_health(node))).await;
+    let unhealthy = Vec::from_iter(answers.into_iter().filter_map(Result::err));
+
+    // A service may need the one that has the damage.
+    let has_damage = cluster.nodes().iter().any(|node| cluster.has_damaged_data(node) || !nodes.contains(node));
+    let is_accused = !unhealthy.is_empty() && !has_damage;
+    let judged = match unhealthy.first() {
+        Some(Unhealthy { node, error, .. }) if has_damage => {
+            let gap = Gap::skipped(Topic::HealthAfterDamage, &format!(" ({node}: {})", last_line(error)));
+            let result = CheckResult::not_judged(gap.sentence.clone());
+            progress.gaps.push(gap);
+            result.into()
+        }
+        None if cluster.has_crashed_node() => CheckResult::not_judged("a node has crashed".to_owned()).into(),
+        _ => {
+            let found = unhealthy.iter().map(|unhealthy| violation(unhealthy, cluster, clock)).collect();
+            let count = demanded.len() as u64;
+            Judged::of(found, [("nodes", count)], || {
+                format!("{} healthy in the end", plural(count, "node was", "nodes were"))
+            })
+        }
+    };
+    // Beside a workload, a success must not count as a judgement of its operations.
+    progress.health = (is_only_check || is_accused).then_some(judged);
+    is_accused
+}
+
+fn violation(unhealthy: &Unhealthy, cluster: &Cluster, clock: Clock) -> (Violation, Origin) {
+    let Unhealthy { node, since, error, last_output } = unhealthy;
+    let role = cluster.test().role_name(node);
+    let limit = Span(Duration::from_secs(cluster.health_limit().as_secs()));
+    let mut explanation = vec![format!(
+        "each check of {role} failed for {limit}, while no fault was in force; if it only needs longer, raise --recovery"
+    )];
+    explanation.extend(error.lines().map(plain));
+    if !last_output.trim().is_empty() {
+        explanation.push(format!("the last output of {role}:"));
+        let mut lines = Vec::from_iter(last_output.trim_end().lines().map(plain));
+        lines.dedup();
+        explanation.extend(lines.split_off(lines.len().saturating_sub(LINES_QUOTED)));
+    }
+    let violation = Violation {
+        property: format!("Health of {role}"),
+        summary: format!("{role} ({node}) stayed unhealthy for {limit}: {}", last_line(error)),
+        explanation,
+        time: Some(clock.time(*since)),
+        witness: Witness::None,
+    };
+    let identity = Identity::Property { checker: HEALTH.to_owned(), property: violation.property.clone() };
+    (violation, Origin { said: error.clone(), ..Origin::new(identity, Some(node)) })
+}
+
+fn last_line(error: &str) -> String {
+    plain(error.trim_end_matches([':', ' ', '\n']).lines().next_back().unwrap_or_default())
+}
