@@ -63,6 +63,8 @@ const REFUSALS: [(i32, &str); 15] = [
 const QUOTES: [char; 6] = ['\'', '"', '`', '‘', '’', ':'];
 /// The innermost frame of a traceback, if Python's `subprocess` cannot start a program.
 const FAILED_SUBPROCESS: &str = "raise child_exception_type(";
+/// LeakSanitizer prints this at the end of a program that has a tracer already, and lets it fail.
+const TRACED_SANITIZER: &str = "LeakSanitizer does not work under ptrace";
 
 /// A program of the user that cannot start.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -279,6 +281,11 @@ impl FailedStarts {
         if status.success() {
             return None;
         }
+        if output.trim_end().lines().last().is_some_and(|line| line.contains(TRACED_SANITIZER)) {
+            let cause = "LeakSanitizer does not work while Whitewater traces a program for its clock or its user; \
+                         set the variable LSAN_OPTIONS=detect_leaks=0, or use --deterministic";
+            return self.note(Some(launch.mistake(cause.to_owned())));
+        }
         let mistake = launch.ended(status, output)?;
         // A control run would not reach a tool that a script calls only after a fault.
         let is_about_tool = status.code() == Some(NOT_FOUND) || output.contains(FAILED_SUBPROCESS);
@@ -331,6 +338,16 @@ mod tests {
         fs::set_permissions(&path, Permissions::from_mode(mode)).expect("a file");
         let launch = Launch::of("it".to_owned(), Command::new("./program").current_dir(folder.path()));
         launch.ended(ExitStatus::from_raw(code << 8), line).map(|mistake| mistake.cause)
+    }
+
+    #[test]
+    fn a_sanitizer_that_fails_for_the_tracer_is_a_mistake_but_a_leak_is_not() {
+        let launch = Launch::of("the job".to_owned(), &Command::new("/bin/sh"));
+        let starts = FailedStarts::default();
+        starts.note_fault();
+        let is_mistake = |output| starts.note_end(&launch, ExitStatus::from_raw(1 << 8), output).is_some();
+        assert!(!is_mistake("==7==ERROR: LeakSanitizer: detected memory leaks\n"));
+        assert!(is_mistake("==7==HINT: LeakSanitizer does not work under ptrace (strace, gdb, etc)\n"));
     }
 
     #[test]
