@@ -140,6 +140,16 @@ pub fn enter_root(folder: &Path) -> io::Result<()> {
     env::set_current_dir("/")
 }
 
+/// Removes the mounts that [`enter_root`] has hidden, so that programs do not find them in `/proc/mounts`. Sources that
+/// were opened among them can no longer be shown.
+pub(crate) fn detach_old_root() -> io::Result<()> {
+    bind(Path::new(PROCESSES), Path::new(STAGE))?;
+    // The first call uncovers the old root folder.
+    umount2(PROCESSES, MntFlags::MNT_DETACH)?;
+    umount2(PROCESSES, MntFlags::MNT_DETACH)?;
+    Ok(mount(Some(STAGE), PROCESSES, None::<&str>, MsFlags::MS_MOVE, None::<&str>)?)
+}
+
 const CHANGE_ROOT: &str = "change the root folder, for packed runs and images, with `pivot_root`";
 
 /// Tries the calls that only the views of nodes need, without an effect: a seccomp profile refuses a call before Linux looks for

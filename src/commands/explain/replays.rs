@@ -6,10 +6,7 @@ use crate::{
     exit::Exit,
     interrupt::is_interrupted,
 };
-use std::{
-    fs,
-    time::{Duration, Instant},
-};
+use std::time::{Duration, Instant};
 use tempfile::TempDir;
 use whitewater_engine::{
     nemesis::{PlannedFault, Targets},

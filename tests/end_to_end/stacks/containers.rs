@@ -14,6 +14,7 @@ echo "replicas $(nslookup -type=a peer | grep -c '^Name:')"
 echo "alias $(wget -qO- http://friend/page)"
 echo "shared $(cat /shared/page)"
 echo "temporary [$(ls /tmp/of-peer)]"
+echo "mounts of the machine $(grep -c ' /proc/run' /proc/mounts)"
 exec httpd -f -h /data
 "#;
 
@@ -34,6 +35,7 @@ services:
     networks: { default: { aliases: [friend] } }
     healthcheck: { test: "wget -qO- 127.0.0.1/page" }
 volumes: { shared: {} }
+x-whitewater: { node: { role: app } }
 "#;
 
 fn with_idle_driver(compose: &str) -> Stack {
@@ -73,6 +75,7 @@ fn a_probe_sees_the_settings_of_its_image_and_service_and_changes_no_file_of_the
         "alias 999",
         "shared 999",
         "temporary []",
+        "mounts of the machine 0",
     ];
     for mode in MODES {
         stack.test(&format!("--commands commands --nemesis none --time-limit 1s {mode}"), 0);
@@ -122,7 +125,7 @@ fn a_mistake_names_its_service_or_the_command_for_its_image() {
     let stack = with_idle_driver("");
     stack.build("plain", &Config::default());
     for (service, expected) in [
-        ("image: absent", "pull absent"),
+        ("image: absent", "the image `absent` was not found"),
         ("build: .", "is not built yet"),
         ("image: plain", "service app: the image has no command"),
         ("image: plain, command: sh, user: unknown", "app: the image has no user `unknown`"),

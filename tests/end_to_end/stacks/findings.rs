@@ -31,14 +31,14 @@ fn a_template_in_an_image_fails_and_replays_with_its_own_image_or_its_packed_fil
 
     command("bad/serial_driver_work", "true");
     stack.build("app", &config);
-    assert!(replay("--pack", 1).contains("with the images of the run"));
+    assert!(replay("--pack", 0).contains("with the images of the run"));
     replay("--system compose.yaml", 0);
     for folder in ["cache", "project/text"] {
         fs::remove_dir_all(stack.path(folder)).expect("a folder");
     }
     assert!(replay("", 254).contains(&digest));
     let said = replay("--packed --verbose", 1);
-    assert!(said.contains("the sum is wrong") && !said.contains("differ"), "{said}");
+    assert!(said.contains("the sum is wrong") && said.contains("exact: the same fingerprint"), "{said}");
 }
 
 #[test]
@@ -50,7 +50,7 @@ fn the_example_charges_an_order_twice_until_it_is_repaired() {
     stack.install(&format!("/usr/bin/python3 {}", parts.trim()));
     stack.build("python:3-slim", &Config::default());
     assert!(stack.run("init compose", 0).contains("--system ./compose.yaml"));
-    let fault = "nemesis = 'pause', nodes = ['n2'], start = '500ms', duration = '1500ms'";
+    let fault = "nemesis = 'pause', nodes = ['n1'], start = '500ms', duration = '1500ms'";
     stack.write("project/faults.toml", &format!("version = 1\nfaults = [{{ {fault} }}]"));
     let said = stack.test("--deterministic --schedule faults.toml --time-limit 3s", 1);
     assert!(said.contains("was charged more than once"), "{said}");

@@ -12,6 +12,7 @@ use std::{
     process::Command,
 };
 use whitewater_image::{Config, build};
+use whitewater_model::shell::quote;
 
 const MODES: [&str; 2] = ["", "--deterministic"];
 const PASSWD: &str = "root:x:0:0::/root:/bin/sh\napp:x:999:998::/home/app:/bin/sh\n";
@@ -25,15 +26,16 @@ impl Stack {
         let stack = Stack(crate::folder());
         stack.write("files/etc/passwd", PASSWD);
         stack.write("files/etc/group", "root:x:0:\napp:x:998:\n");
-        for folder in ["files/tmp", "project"] {
+        for folder in ["files/bin", "files/tmp", "project"] {
             fs::create_dir(stack.path(folder)).expect("a folder");
         }
         stack.install("/bin/busybox");
         for applet in shell("/bin/busybox --list").lines().filter(|name| *name != "busybox") {
             symlink("busybox", stack.path("files/bin").join(applet)).expect("a link");
         }
-        // The folder of the build may be closed to other users.
-        fs::copy(env!("CARGO_BIN_EXE_whitewater"), stack.path("whitewater")).expect("a copy");
+        // The folder of the build may be closed to other users. If this process wrote the copy, a child of another test
+        // could inherit it open, and it could not be executed.
+        shell(&format!("cp {} {}", quote(env!("CARGO_BIN_EXE_whitewater")), quote(stack.path("whitewater"))));
         stack
     }
 
@@ -56,7 +58,7 @@ impl Stack {
     fn install(&self, paths: &str) {
         let libraries =
             format!("$(ldd $(find -L {paths} -type f -name '*.so') {paths} | grep -oP '\\s\\K/\\S+' | sort -u)");
-        shell(&format!("cp -rLp --parents {paths} {libraries} {}", self.path("files").display()));
+        shell(&format!("cd / && cp -rLp --parents {paths} {libraries} {}", quote(self.path("files"))));
     }
 
     /// Returns the digest.

@@ -70,6 +70,7 @@ impl Instance {
                 forbid_writes(path)?;
             }
         }
+        mounts::detach_old_root()?;
         kernel().protect_settings()?;
 
         let hostname = container.hostname.as_deref().unwrap_or(node).to_owned();
