@@ -108,7 +108,7 @@ const OWN_MEASUREMENTS: [&str; 4] = ["bugs", "findings", "bench", "generate-hist
 
 /// The options that `-h` shows for a test, each in one line.
 const BRIEF_OPTIONS: &[(&str, &str)] = &[
-    ("system", "raft, etcd, ..., or a file such as mykv.toml"),
+    ("system", "raft, etcd, ..., mykv.toml or compose.yaml"),
     ("workload", "What clients do, such as register or set"),
     ("nemesis", "The faults, such as partition,kill or all"),
     ("budget", "How long to search, such as 10m"),

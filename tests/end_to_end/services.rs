@@ -148,21 +148,6 @@ fn a_service_that_stays_unhealthy_is_accused_and_a_slow_one_is_not() {
 
 #[test]
 #[ignore = "needs a sandbox"]
-fn a_named_nemesis_reaches_each_of_many_roles() {
-    let names = Vec::from_iter((1..=16).map(|number| format!("s{number}")));
-    let mut roles = Vec::from_iter(names.iter().map(|name| (name.as_str(), IDLE, "")));
-    roles[1].2 = "dependency = true";
-    let system = stack(&roles);
-    let commands = system.folder().join("commands");
-    fs::create_dir(&commands)
-        .and_then(|()| fs::copy("/bin/true", commands.join("serial_driver_a")))
-        .expect("a command");
-    assert_says(&system, "--commands commands --concurrency 1 --rate 5 --nemesis kill", 0, &[]);
-    assert_eq!(hits(&system).len(), 16);
-}
-
-#[test]
-#[ignore = "needs a sandbox"]
 fn doctor_restarts_each_role_of_a_system_without_a_workload() {
     let system = stack(&[("web", IDLE, "ready = ['test', '-e', '{data}/once']"), ("migrate", "true", "job = true")]);
     let said = system.run("doctor --system system.toml", 0);

@@ -208,7 +208,7 @@ mod tests {
         assert_eq!((named.nodes, named.rate, named.concurrency), (5, Some(8.0), 4));
         assert!(planned("--variant lage").expect_err("a typo").ends_with("did you mean `large`?"));
         assert!(planned("--role prox").expect_err("a typo").ends_with("did you mean `proxy`?"));
-        assert!(planned("--nodes 15").expect_err("too many").ends_with("between 1 and 14"));
+        assert!(planned("--nodes 14").expect_err("too many").ends_with("between 1 and 13"));
     }
 
     #[test]

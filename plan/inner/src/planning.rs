@@ -25,7 +25,7 @@ use whitewater_model::{
 };
 
 /// The greatest number of nodes. There is a proxy for every directed link, so more nodes would overload a machine.
-const NODES_MAX: usize = 16;
+const NODES_MAX: usize = 15;
 pub const CONCURRENCY_MAX: usize = 1000;
 /// The rate that stands for "as many as possible" in a simulation, where computing takes no time and so sets no limit.
 const SIMULATED_RATE: f64 = 1500.0;

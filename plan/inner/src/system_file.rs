@@ -198,8 +198,11 @@ mod tests {
     #[test]
     fn the_examples_of_the_reference_are_valid() {
         let page = include_str!("../../../docs/system-file.md");
-        let blocks: Vec<&str> = page.split("```toml\n").skip(1).filter_map(|rest| rest.split("```").next()).collect();
+        let mut blocks: Vec<&str> =
+            page.split("```toml\n").skip(1).filter_map(|rest| rest.split("```").next()).collect();
         read(blocks[0]).map(drop).expect("the smallest file");
+        let with_job = blocks.iter().position(|block| block.contains("job = true")).expect("an example of a job");
+        read(blocks.remove(with_job)).map(drop).expect("the file with a job");
         let whole = blocks[1..].concat().replace("[node]\n", "[node]\nleader = [\"a\"]\n") + CLIENT;
         let system = read(&whole).expect("all other blocks together");
         assert_eq!(

@@ -137,3 +137,20 @@ fn a_mistake_names_its_service_or_the_command_for_its_image() {
         assert!(said.contains(expected), "{said}");
     }
 }
+
+#[test]
+#[ignore = "needs BusyBox and a sandbox"]
+fn a_named_nemesis_reaches_each_of_many_services() {
+    let services = String::from_iter((1..=15).map(|number| format!("  s{number}: {{ image: idle }}\n")));
+    let stack = with_idle_driver(&format!("services:\n{services}").replacen(
+        "idle",
+        "idle, x-whitewater: { dependency: true }",
+        1,
+    ));
+    stack.write("files/bin/idle", "#!/bin/sh\necho up\nexec sleep 9999\n");
+    stack.build("idle", &Config { command: words("idle"), ..Config::default() });
+    stack.test("--deterministic --commands commands --concurrency 1 --rate 5 --nemesis kill", 0);
+    for number in 1..=15 {
+        assert!(stack.output_of(&format!("n{number}")).starts_with("up\nup\n"), "n{number} was not restarted");
+    }
+}

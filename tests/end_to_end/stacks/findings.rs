@@ -58,3 +58,43 @@ fn the_example_charges_an_order_twice_until_it_is_repaired() {
     stack.write("project/app/payments.py", &repaired);
     stack.run("replay latest", 0);
 }
+
+const WITH_JOB: &str = r#"
+services:
+  web:
+    image: plain
+    command: sh -c 'mkdir /data/lock && exec httpd -f -h /site; exec sleep 9999'
+    volumes: [/data, "site:/site"]
+    healthcheck: { test: "wget -qO- 127.0.0.1/page", interval: 1s }
+    depends_on: { fill: { condition: service_completed_successfully } }
+  fill:
+    image: plain
+    command: touch /site/page
+    volumes: ["site:/site"]
+volumes: { site: {} }
+"#;
+
+#[test]
+#[ignore = "needs BusyBox and a sandbox"]
+fn without_a_script_a_service_has_to_become_healthy_again() {
+    let stack = Stack::new();
+    stack.build("plain", &Config::default());
+    stack.write("project/compose.yaml", WITH_JOB);
+    let said = stack.test("--deterministic", 1);
+    assert!(said.contains("web") && said.contains("Connection refused"), "{said}");
+    stack.write("project/compose.yaml", &WITH_JOB.replace("mkdir", "mkdir -p"));
+    stack.test("--deterministic", 0);
+}
+
+#[test]
+#[ignore = "needs BusyBox and a sandbox"]
+fn a_health_check_that_fails_in_the_end_is_a_violation_although_the_scripts_pass() {
+    let stack = Stack::new();
+    stack.build("plain", &Config::default());
+    stack.write("project/compose.yaml", &format!("{WITH_JOB}x-whitewater: {{ commands: {{ on: web }} }}"));
+    for (line, code) in [("true", 0), ("rm -f /site/page", 1)] {
+        stack.write("project/commands/serial_driver_work", &format!("#!/bin/sh\n{line}\n"));
+        let said = stack.test("--deterministic --commands commands --nemesis pause --time-limit 4s", code);
+        assert_eq!(said.contains("404 Not Found"), code == 1, "{said}");
+    }
+}

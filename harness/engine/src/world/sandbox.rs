@@ -57,7 +57,7 @@ fn files(test: &Test, run: &RunDir) -> Files {
 fn containers(test: &Test) -> Containers {
     let layouts = test.conventions().layouts;
     let mut containers = Containers::default();
-    for node in test.node_names().into_iter().chain(test.spare_names()) {
+    for node in test.all_node_names() {
         let role = test.role_name(&node);
         containers.nodes.extend(layouts.containers.get(role).map(|container| (node.clone(), container.clone())));
         containers.aliases.extend(layouts.aliases.get(role).map(|aliases| (node.clone(), aliases.clone())));

@@ -100,10 +100,12 @@ impl Test {
         self.role_of(node).map_or(FIRST_ROLE, |role| &role.name)
     }
 
-    /// Returns whether the first role has a single node beside others, so that faults have no reason to prefer it.
+    /// Returns whether the first role has a single node beside others, so that faults have no reason to prefer it. In a
+    /// system with a workload and without images, the user has chosen that role as the one under test.
     #[doc(hidden)]
     pub fn is_stack(&self) -> bool {
-        self.nodes > 1 && self.first_nodes().len() == 1
+        let has_images = self.stated_conventions.as_ref().is_some_and(|it| !it.layouts.containers.is_empty());
+        self.nodes > 1 && self.first_nodes().len() == 1 && (has_images || self.checks_only_health())
     }
 
     /// Returns whether drawn faults may hit a role, or the first one.

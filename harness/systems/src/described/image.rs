@@ -6,6 +6,7 @@
 use super::{
     command::CommandLine,
     description::{Description, NodeDescription},
+    lifecycle::parse_stop_signal,
     mistake::{Mistake, mistake},
     mount::MountSource,
     ready::Ready,
@@ -44,6 +45,7 @@ pub struct Pinned {
 pub struct Unpinned<'a> {
     pub role: &'a str,
     pub image: &'a str,
+    pub is_job: bool,
     pub user: Option<&'a str>,
     pub groups: &'a [String],
     /// The source of each bind mount, by its target.
@@ -57,7 +59,14 @@ impl Description {
         for (role, node) in self.nodes().filter(|(role, _)| !self.pinned.contains_key(*role)) {
             let Some(image) = &node.image else { continue };
             let bind_mounts = node.bind_mounts().collect();
-            roles.push(Unpinned { role, image, user: node.user.as_deref(), groups: &node.groups, bind_mounts });
+            roles.push(Unpinned {
+                role,
+                image,
+                is_job: node.job,
+                user: node.user.as_deref(),
+                groups: &node.groups,
+                bind_mounts,
+            });
         }
         roles
     }
@@ -137,6 +146,12 @@ impl Description {
             if let Some((key, sentence)) = wrong.or_else(|| node.mistake_in_names()) {
                 return mistake(&[&table[..], &[key]].concat(), sentence);
             }
+            if node.image.is_some() && self.node.wall_clock_only {
+                return mistake(
+                    &["node", "wall_clock_only"],
+                    "`wall_clock_only` cannot be combined with `image`, whose users need a tracer",
+                );
+            }
             let signal = self.pinned.get(role).and_then(|pinned| pinned.config.stop_signal.as_ref());
             if let Some(name) = signal.filter(|_| node.stop_signal.is_none()) {
                 return mistake(&table, format!("the image's stop signal {name} is not supported; set `stop_signal`"));
@@ -156,13 +171,13 @@ impl NodeDescription {
         };
         let arguments = if self.command == CommandLine::default() { &arguments } else { self.command.templates() };
         self.command = CommandLine::try_from([&entrypoint, arguments].concat()).unwrap_or_default();
-        if self.ready == Ready::Missing {
+        if self.ready == Ready::Missing && !self.job {
             let check = config.health_check.as_ref().and_then(|words| CommandLine::try_from(literal(words)).ok());
             self.ready = check.map_or(Ready::Running, Ready::Command);
         }
         let directory = self.working_directory.take().or_else(|| config.working_directory.clone());
         self.working_directory = Some(Path::new("/").join(directory.unwrap_or_default()));
-        self.stop_signal = self.stop_signal.or_else(|| config.stop_signal.as_ref()?.parse().ok());
+        self.stop_signal = self.stop_signal.or_else(|| parse_stop_signal(config.stop_signal.as_ref()?).ok());
         self.stop_process.get_or_insert(StopProcess::Main);
         self.exposed_ports.clone_from(&config.ports);
     }

@@ -13,11 +13,20 @@ pub fn conclusions(test: &RunSpec, system: &dyn System) -> Vec<String> {
     for (role, container) in test.conventions().layouts.containers {
         let nodes = test.nodes_of(&role).unwrap_or_else(|| test.node_names()).join(", ");
         let is_dependency = system.spec().role(Some(&role)).is_dependency;
-        let kind = if is_dependency { "a dependency" } else { "under test" };
+        let is_job = test.roles.iter().any(|known| known.name == role && known.is_job());
+        let kind = if is_job {
+            "a job"
+        } else if is_dependency {
+            "a dependency"
+        } else {
+            "under test"
+        };
         let id = &container.digest.hex()[..SHORT_ID];
         let user = container.account.user;
         sentences.push(format!("{role} ({nodes}) is {kind}: image {} ({id}), user {user}", container.image));
-        sentences.push(format!("{role} {}", data(&container, is_dependency)));
+        if !is_job {
+            sentences.push(format!("{role} {}", data(&container, is_dependency)));
+        }
         for (template, commands) in &container.templates {
             sentences.push(format!("{role} runs these commands of the template {template}: {}", commands.join(", ")));
         }

@@ -11,6 +11,10 @@ use whitewater_systems::described::Unpinned;
 
 /// Returns the names of the commands in each template that a role sees. `project` is the folder of the system file.
 pub(super) fn find(image: &Image, role: &Unpinned, project: &Path) -> Result<BTreeMap<String, Vec<String>>, String> {
+    // A job has ended before the first command.
+    if role.is_job {
+        return Ok(BTreeMap::new());
+    }
     let files = Files { image, role, project };
     let mut templates = BTreeMap::new();
     for template in files.list(Path::new(TEMPLATES))? {

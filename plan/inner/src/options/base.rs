@@ -19,7 +19,7 @@ use whitewater_model::{
 #[command(allow_negative_numbers = true)]
 pub struct TestOptions {
     /// The system under test: `raft` is the store that Whitewater contains, and the others have to be installed. Or a file that describes one
-    /// of your own, such as mykv.toml
+    /// of your own, such as mykv.toml or compose.yaml
     #[arg(long, value_name = "NAME|FILE")]
     pub system: Option<String>,
     /// Files to start in place of the installed programs of the system, separated by commas, such as etcd=./etcd

@@ -276,13 +276,13 @@ impl<'a> NemesisContext<'a> {
     }
 
     /// Returns the nodes among which a target is chosen. A minority or a majority is one of the first role, unless that has a
-    /// single node: each member of a cluster may have a role of its own.
+    /// single node in a stack: each member of a cluster may have a role of its own.
     fn candidates(&self, target: Target, planned: &PlannedFault) -> Vec<String> {
         let test = self.cluster.test();
         let mut nodes = self.without_completed(role::candidates(planned, self.cluster.system(), test));
         if matches!(target, Target::Minority | Target::Majority) && planned.parameters.name(ROLE.name).is_none() {
             let first = nodes.first().and_then(|node| test.role_of(node));
-            if nodes.iter().filter(|node| test.role_of(node) == first).count() > 1 {
+            if !test.is_stack() || nodes.iter().filter(|node| test.role_of(node) == first).count() > 1 {
                 nodes.retain(|node| test.role_of(node) == first);
             }
         }

@@ -40,8 +40,8 @@ pub struct Timeline {
     /// Whether the trial may have faults that last until availability is judged.
     pub tests_availability: bool,
     pub has_trace: bool,
-    /// The nodes of the first role, or all but the dependencies if that has a single node. In the present
-    /// episode, the first one stands for the leader.
+    /// The nodes of the first role, or all but the dependencies in a stack, or if that role is a single node of a dependency.
+    /// In the present episode, the first one stands for the leader.
     pub nodes: Vec<String>,
     pub dependencies: Vec<String>,
     /// The share of its operations that a burst keeps.
@@ -70,7 +70,9 @@ impl Draw<'_> {
         let dependencies = dependencies(&*space.system, test);
         let own = Vec::from_iter(test.node_names().into_iter().filter(|node| !dependencies.contains(node)));
         let names_leader = space.profile.names_leader || self.profile.shows_leader;
-        let nodes = if !test.is_stack() {
+        let is_first_passed_over =
+            matches!(&test.first_nodes()[..], [only] if dependencies.contains(only)) && !own.is_empty();
+        let nodes = if !test.is_stack() && !is_first_passed_over {
             test.first_nodes()
         } else if own.is_empty() {
             test.node_names()
