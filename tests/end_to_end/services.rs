@@ -133,7 +133,7 @@ fn a_service_that_stays_unhealthy_is_accused_and_a_slow_one_is_not() {
         stack(&[("db", IDLE, ""), ("web", &script, &ready)])
     };
     let fails = "echo no connection; exit 1";
-    assert_says(&paused(":", fails), "", 1, &["web (n2) stayed unhealthy", "no connection"]);
+    assert_says(&paused(":", fails), "", 1, &["n2 (web) stayed unhealthy", "no connection"]);
     assert_says(&paused(":", "exec sleep 999"), "--nemesis pause", 1, &["did not end within"]);
     assert_says(&paused(":", "exec sleep 22"), "--nemesis pause", 0, &[]);
     let slow = paused("sleep 25; rm sick", fails);

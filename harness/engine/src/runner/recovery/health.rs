@@ -73,7 +73,7 @@ fn violation(unhealthy: &Unhealthy, cluster: &Cluster, clock: Clock) -> (Violati
     }
     let violation = Violation {
         property: format!("Health of {role}"),
-        summary: format!("{role} ({node}) stayed unhealthy for {limit}: {}", last_line(error)),
+        summary: format!("{node} ({role}) stayed unhealthy for {limit}: {}", last_line(error)),
         explanation,
         time: Some(clock.time(*since)),
         witness: Witness::None,

@@ -1,9 +1,13 @@
 //! The reports of crashes that are no violations, such as the uncaught exception of a thread. `test` warns of them, and
 //! so does a search.
 
-use crate::search::{State, triage::saved};
-use crate::{exit::Failure, verdict::Identity};
+use crate::{
+    exit::Failure,
+    search::{State, triage::saved},
+    verdict::Identity,
+};
 use std::path::{Path, PathBuf};
+use whitewater_model::{labels::NodeLabels, store::RunDir};
 
 /// The number of different reports that keep a run.
 pub const PRINTED_MAX: usize = 10;
@@ -24,8 +28,9 @@ impl State {
     ) -> Result<(), Failure> {
         let is_known = self.printed_identities.iter().flatten().any(|known| known.covers(identity));
         if self.printed.len() < PRINTED_MAX && !is_known {
+            let sentence = NodeLabels::read(&RunDir::new(run)).apply(sentence);
             saved::keep_run(run, &printed_folder(search, self.printed.len()))?;
-            self.printed.push(sentence.to_owned());
+            self.printed.push(sentence);
             self.printed_identities.push(Some(identity.clone()));
         }
         Ok(())
