@@ -55,7 +55,7 @@ pub fn add(command: &mut Command, steps: Vec<Step>) {
 }
 
 impl Step {
-    fn take(&self) -> io::Result<()> {
+    pub(crate) fn take(&self) -> io::Result<()> {
         match self {
             Step::Enter(namespace) => setns(namespace, CloneFlags::empty())?,
             Step::NewUserNamespace => unshare(CloneFlags::CLONE_NEWUSER)?,

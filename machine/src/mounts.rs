@@ -150,6 +150,16 @@ pub(crate) fn detach_old_root() -> io::Result<()> {
     Ok(mount(Some(STAGE), PROCESSES, None::<&str>, MsFlags::MS_MOVE, None::<&str>)?)
 }
 
+/// Makes `/proc` show a process only to those that may trace it. The mounts in `/proc/sys` stay.
+pub(crate) fn hide_other_processes() -> io::Result<()> {
+    let settings = Path::new(PROCESSES).join("sys");
+    let covered = open(&settings)?;
+    let flags = MsFlags::MS_NOSUID | MsFlags::MS_NODEV | MsFlags::MS_NOEXEC;
+    mount(Some("proc"), PROCESSES, Some("proc"), flags, Some("hidepid=ptraceable"))
+        .map_err(Refusal::to(Refusal::MOUNT_PROC))?;
+    bind(&path_of(&covered), &settings)
+}
+
 const CHANGE_ROOT: &str = "change the root folder, for packed runs and images, with `pivot_root`";
 
 /// Tries the calls that only the views of nodes need, without an effect: a seccomp profile refuses a call before Linux looks for

@@ -153,6 +153,10 @@ impl Call {
         )
     }
 
+    pub fn begins_emulation(self) -> bool {
+        matches!(self.0, Request::Begin { .. })
+    }
+
     /// Returns whether the tracer has to [correct](Call::correct) the call. A thread without credentials has its real IDs.
     pub fn needs_correction(self, credentials: Option<&Credentials>) -> bool {
         let Some(credentials) = credentials else { return matches!(self.0, Request::Begin { .. }) };

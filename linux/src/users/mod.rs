@@ -9,6 +9,7 @@
 mod call;
 mod credentials;
 mod memory;
+pub mod namespace;
 pub mod published;
 mod start;
 

@@ -16,7 +16,7 @@ pub enum Emulator {
     Tracer(Result<UnixStream, Errno>),
 }
 
-/// Earlier steps of the command must have created a user namespace that maps `owner`.
+/// Earlier steps of the command must have entered a user namespace that maps `owner`.
 pub fn emulate(command: &mut Command, emulator: Emulator, owner: Owner, groups: Vec<u32>) {
     let filter = call::filter();
     let begin = move || {

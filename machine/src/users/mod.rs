@@ -9,35 +9,49 @@ mod tracer;
 
 pub(crate) use threads::Threads;
 
-use nix::{
-    errno::Errno,
-    unistd::{getegid, geteuid},
-};
-use std::process::Command;
+use nix::errno::Errno;
+use std::{fs::File, io, process::Command, sync::Arc};
 use whitewater_linux::{
     before_exec::{self, Step},
-    users::{self, Emulator, Owner},
+    users::{self, Emulator, Owner, namespace},
 };
 
-/// Makes a command start with these IDs, in a user namespace of its own. It can be started once.
+/// The user as whom the commands of one container start.
+pub(crate) enum User {
+    /// All commands share the user namespace, so they may inspect each other, and no other process.
+    Real {
+        owner: Owner,
+        namespace: Arc<File>,
+    },
+    Simulated(Owner),
+}
+
+impl User {
+    pub fn real(owner: Owner) -> io::Result<User> {
+        Ok(User::Real { owner, namespace: Arc::new(namespace::create(owner)?) })
+    }
+}
+
+/// Makes a command start as this user, with these groups. It can be started once.
 ///
 /// Its earlier steps must have entered its other namespaces, with a `/proc`, and a clock must follow it already.
-pub(crate) fn run_as(command: &mut Command, user: u32, group: u32, groups: &[u32]) {
-    let steps = vec![
-        Step::NewUserNamespace,
-        Step::Write { file: c"/proc/self/setgroups", text: "deny".to_owned() },
-        Step::Write { file: c"/proc/self/uid_map", text: format!("{user} {} 1", geteuid()) },
-        Step::Write { file: c"/proc/self/gid_map", text: format!("{group} {} 1", getegid()) },
-    ];
+pub(crate) fn run_as(command: &mut Command, user: &User, groups: &[u32]) {
+    let (owner, steps, emulator) = match user {
+        User::Real { owner, namespace } => {
+            (*owner, vec![Step::Enter(Arc::clone(namespace))], real_emulator(*owner, groups))
+        }
+        User::Simulated(owner) => (*owner, namespace::steps(*owner), Emulator::Simulator),
+    };
     before_exec::add(command, steps);
-    let emulator = if simulator::guest::is_inside() {
-        Emulator::Simulator
-    } else if user == Owner::ROOT.user || groups.iter().any(|other| *other != group) {
+    users::emulate(command, emulator, owner, groups.to_vec());
+}
+
+fn real_emulator(owner: Owner, groups: &[u32]) -> Emulator {
+    if owner.user == Owner::ROOT.user || groups.iter().any(|other| *other != owner.group) {
         Emulator::Tracer(tracer::start().map_err(|error| Errno::try_from(error).unwrap_or(Errno::EAGAIN)))
     } else {
         Emulator::NotNeeded
-    };
-    users::emulate(command, emulator, Owner { user, group }, groups.to_vec());
+    }
 }
 
 #[cfg(test)]
@@ -60,7 +74,7 @@ mod tests {
             if let Some(clock) = &clock {
                 clock.follow(&mut command);
             }
-            run_as(command.arg(PROBE), 0, 0, &[]);
+            run_as(command.arg(PROBE), &User::real(Owner::ROOT).expect("a namespace"), &[]);
             assert_eq!(output(&mut command), "passed\n");
         }
     }
@@ -68,9 +82,10 @@ mod tests {
     #[test]
     #[ignore = "needs a sandbox"]
     fn another_user_is_traced_only_for_further_groups() {
+        let user = User::real(Owner { user: 70, group: 71 }).expect("a namespace");
         let run = |groups: &[u32], script: &str| {
             let mut command = Command::new("sh");
-            run_as(command.args(["-c", script]), 70, 71, groups);
+            run_as(command.args(["-c", script]), &user, groups);
             output(&mut command)
         };
         assert_eq!(run(&[71], "id -u; id -g; grep TracerPid /proc/self/status"), "70\n71\nTracerPid:\t0\n");

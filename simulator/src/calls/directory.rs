@@ -6,8 +6,9 @@
 use super::error;
 use crate::{
     digest,
-    kernel::{Descriptor, Inode, Kernel, Reply, Stop},
-    linux::Pointer,
+    kernel::{Descriptor, Inode, Kernel, Reply, Stop, real_status},
+    linux::{Pointer, Tid},
+    net::HostId,
 };
 use nix::libc::*;
 use std::{
@@ -27,6 +28,9 @@ use std::{
 const HASH_BITS: u32 = 40;
 /// The position of the first entry besides `.` and `..`.
 const FIRST_POSITION: u64 = 2;
+const ROOT_INODE_OF_PROC: u64 = 1;
+/// In `/proc`, processes follow the other entries, which are fewer than this.
+const FIRST_PROCESS_POSITION: u64 = 1 << 16;
 
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Entry {
@@ -40,17 +44,30 @@ impl Kernel {
     pub(super) fn sys_getdents64(&mut self, descriptor: Descriptor, buffer: Pointer<u8>, capacity: u32) -> Reply {
         let (file, _) = self.find(descriptor)?;
         let proc = self.inodes.proc;
+        let container = self.process().container;
         let mut directory = &self.file(file).duplicate;
         let status = directory.metadata()?;
-        // `/proc` is sorted by number. The real kernel also gives the errors for other files and for deleted directories.
-        if !status.is_dir() || status.dev() == proc || status.nlink() == 0 {
+        // The real kernel gives the errors for other files and for deleted directories.
+        if !status.is_dir() || status.nlink() == 0 {
             return Err(Stop::Pass);
         }
         let start = directory.stream_position()?;
-        let mut entries = entries_from(directory, start)?;
-        for entry in &mut entries {
-            entry.inode = self.number_to_show(Inode { device: status.dev(), number: entry.inode });
-        }
+        let entries = if status.dev() == proc {
+            match container {
+                Some(container) if status.ino() == ROOT_INODE_OF_PROC => {
+                    let all = entries_from(directory, 0)?;
+                    self.proc_entries_from(all, start, container)
+                }
+                // `/proc` is sorted by number.
+                _ => return Err(Stop::Pass),
+            }
+        } else {
+            let mut entries = entries_from(directory, start)?;
+            for entry in &mut entries {
+                entry.inode = self.number_to_show(Inode { device: status.dev(), number: entry.inode });
+            }
+            entries
+        };
         let mut bytes = Vec::new();
         let mut next = start;
         // A position cannot lie between two names that have the same hash.
@@ -70,6 +87,39 @@ impl Kernel {
             .map_err(|_| Stop::Unsupported("on this file system"))?;
         self.memory.write_array(buffer, &bytes)?;
         Ok(bytes.len() as i64)
+    }
+
+    /// Returns the entries of `/proc` from a position on, without the processes outside of a container.
+    fn proc_entries_from(&self, all: Vec<Entry>, start: u64, container: HostId) -> Vec<Entry> {
+        let mut entries = Vec::new();
+        let mut others = 0;
+        for entry in all {
+            let position = match String::from_utf8_lossy(&entry.name).parse::<Tid>() {
+                Ok(pid) if self.container_of(pid) == Some(container) => {
+                    FIRST_PROCESS_POSITION + u64::from(pid.cast_unsigned())
+                }
+                Ok(_) => continue,
+                Err(_) => {
+                    others += 1;
+                    others
+                }
+            };
+            if position >= start {
+                // The real inode numbers differ in each run.
+                entries.push(Entry { position, inode: position, ..entry });
+            }
+        }
+        entries.sort();
+        entries
+    }
+
+    fn container_of(&self, pid: Tid) -> Option<HostId> {
+        if let Some(process) = self.processes.get(&pid) {
+            return process.container;
+        }
+        // Only the real kernel knows a zombie.
+        let parent: Tid = real_status(pid)?[4].parse().ok()?;
+        self.processes.get(&parent)?.container
     }
 }
 

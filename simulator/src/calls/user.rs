@@ -22,6 +22,9 @@ impl Kernel {
             return reply;
         }
         let Some(call) = Call::decode(self.call.number, self.call.arguments) else { return reply };
+        if call.begins_emulation() {
+            self.process().container = Some(self.thread().host);
+        }
         let mut credentials = self.thread().credentials;
         if credentials.is_none() && call.is_change() && self.is_root_without_other_ids() {
             credentials = Some(Credentials::new(Owner::ROOT));

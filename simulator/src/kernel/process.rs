@@ -51,6 +51,8 @@ pub struct Process {
     pub layout: Layout,
     /// Whether it may be in another user namespace than the simulator, and so see other owners of files.
     pub may_have_own_users: bool,
+    /// The host on which it, or an ancestor, has asked for emulated IDs, as each command of a container does.
+    pub container: Option<HostId>,
     pub(super) inspection: Option<Inspection>,
     /// The files that it can execute, if a stack has needed them since it last mapped code.
     pub(super) code: Option<Vec<Code>>,
@@ -119,6 +121,7 @@ impl Kernel {
             limits: Limits::default(),
             layout: Layout::default(),
             may_have_own_users: false,
+            container: None,
             inspection: None,
             code: None,
             own_code: ProcessCode::default(),
@@ -133,6 +136,7 @@ impl Kernel {
             process.limits = self.process().limits;
             process.has_first_program = self.process().has_first_program;
             process.may_have_own_users = self.process().may_have_own_users;
+            process.container = self.process().container;
             // An inspector shares the real descriptors of its parent, so a copy of the known ones could become wrong.
             if self.starts_inspector() {
                 process.inspection = Some(Inspection::of(self.thread().pid));

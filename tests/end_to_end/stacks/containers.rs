@@ -15,6 +15,8 @@ echo "alias $(wget -qO- http://friend/page)"
 echo "shared $(cat /shared/page)"
 echo "temporary [$(ls /tmp/of-peer)]"
 echo "mounts of the machine $(grep -c ' /proc/run' /proc/mounts)"
+echo "servers of other nodes [$(pidof httpd)]"
+su app -c 'sleep 99 & echo "itself and its child $(ls /proc | grep -cx -e $$ -e $!)"; kill $!'
 exec httpd -f -h /data
 "#;
 
@@ -33,7 +35,7 @@ services:
     scale: 2
     volumes: ["shared:/shared"]
     networks: { default: { aliases: [friend] } }
-    healthcheck: { test: "wget -qO- 127.0.0.1/page" }
+    healthcheck: { test: "pidof httpd && wget -qO- 127.0.0.1/page" }
 volumes: { shared: {} }
 x-whitewater: { node: { role: app } }
 "#;
@@ -76,6 +78,8 @@ fn a_probe_sees_the_settings_of_its_image_and_service_and_changes_no_file_of_the
         "shared 999",
         "temporary []",
         "mounts of the machine 0",
+        "servers of other nodes []",
+        "itself and its child 2",
     ];
     for mode in MODES {
         stack.test(&format!("--commands commands --nemesis none --time-limit 1s {mode}"), 0);

@@ -14,6 +14,7 @@ use crate::{
     net::{Network, Subnet, Switch},
     output::Output,
     own_failure::FirstError,
+    users::User,
 };
 use descendants::Descendants;
 use std::{
@@ -23,6 +24,7 @@ use std::{
     path::Path,
     sync::Arc,
 };
+use whitewater_linux::users::Owner;
 
 /// Returns how many packets the kernel has rejected for a node because of a wrong checksum.
 pub(super) type ChecksumErrors = Box<dyn Fn() -> io::Result<u64> + Send + Sync>;
@@ -65,6 +67,10 @@ pub(super) trait Kernel: Sync {
 
     /// Mounts the folders from which the views of all nodes are made, in the mount namespace of this thread.
     fn mount_shared_folders(&self, files: &Files, containers: &Containers) -> io::Result<()>;
+
+    /// Returns the user for the commands of a container, whose mount namespace this thread has. For them, `/proc` lists
+    /// only the processes of that container.
+    fn isolate_processes(&self, owner: Owner) -> io::Result<User>;
 
     /// Makes the settings of the machine's kernel read-only in the mount namespace of this thread. Entry scripts of images
     /// try to tune them.

@@ -4,10 +4,11 @@ use super::{ChecksumErrors, Descendants, Kernel, Peers};
 use crate::{
     clock::NodeClock,
     disk::{FileSystem, NodeDisk},
-    mounts::{cover, protect, show_text},
+    mounts::{cover, hide_other_processes, protect, show_text},
     net::{Network, Subnet, Switch},
     output::Output,
     own_failure::FirstError,
+    users::User,
     view::{self, Viewer},
     world::{
         WorldError,
@@ -24,7 +25,7 @@ use std::{
     path::Path,
     sync::Arc,
 };
-use whitewater_linux::interface;
+use whitewater_linux::{interface, users::Owner};
 
 /// More than the kernel's counters of all protocols need.
 const STATISTICS_BYTES_MAX: usize = 16 << 10;
@@ -96,6 +97,11 @@ impl Kernel for Real {
             cover("/tmp", "mode=1777", |_| true)?;
         }
         Ok(())
+    }
+
+    fn isolate_processes(&self, owner: Owner) -> io::Result<User> {
+        hide_other_processes()?;
+        User::real(owner)
     }
 
     fn protect_settings(&self) -> io::Result<()> {

@@ -8,6 +8,7 @@ use crate::{
     net::{Network, Subnet, Switch},
     output::Output,
     own_failure::FirstError,
+    users::User,
     world::{
         WorldError,
         sandbox::{Files, Namespace, Obstacle, container::Containers},
@@ -15,6 +16,7 @@ use crate::{
 };
 use simulator::guest;
 use std::{fs::File, io, net::Ipv4Addr, path::Path, sync::Arc};
+use whitewater_linux::users::Owner;
 
 pub(super) struct Simulated;
 
@@ -79,6 +81,11 @@ impl Kernel for Simulated {
     /// The root folders were built before the simulation began, and it has its own `/tmp`.
     fn mount_shared_folders(&self, _: &Files, _: &Containers) -> io::Result<()> {
         Ok(())
+    }
+
+    /// The simulator serves the listing.
+    fn isolate_processes(&self, owner: Owner) -> io::Result<User> {
+        Ok(User::Simulated(owner))
     }
 
     /// A simulation has its own `/sys`.

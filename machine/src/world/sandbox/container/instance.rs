@@ -3,7 +3,7 @@
 use super::{Container, dns, root::show};
 use crate::{
     mounts::{self, forbid_writes},
-    users,
+    users::{self, User},
     view::{ASSERTIONS, SEARCH_PATH},
     world::{
         kernel::kernel,
@@ -22,7 +22,10 @@ use std::{
     process::Command,
     sync::{Arc, Mutex},
 };
-use whitewater_linux::before_exec::{self, Step};
+use whitewater_linux::{
+    before_exec::{self, Step},
+    users::Owner,
+};
 
 const LOCAL_HOSTS: &str = "127.0.0.1\tlocalhost\n::1\tlocalhost ip6-localhost ip6-loopback\n";
 
@@ -30,6 +33,7 @@ pub(crate) struct Instance {
     pub container: Container,
     hostname: String,
     namespace: Namespace,
+    user: User,
     /// The mount points that hold the node's disk in use, in the order in which they were mounted.
     pub(super) on_disk: Mutex<Vec<PathBuf>>,
 }
@@ -71,6 +75,8 @@ impl Instance {
             }
         }
         mounts::detach_old_root()?;
+        let user =
+            kernel().isolate_processes(Owner { user: container.account.user, group: container.account.group })?;
         kernel().protect_settings()?;
 
         let hostname = container.hostname.as_deref().unwrap_or(node).to_owned();
@@ -79,6 +85,7 @@ impl Instance {
             container: container.clone(),
             hostname,
             namespace: namespace.clone(),
+            user,
             on_disk: Mutex::default(),
         };
         instance.write_names(names)?;
@@ -122,6 +129,6 @@ impl Instance {
         self.namespace.place(command);
         let path = CString::new(directory.as_os_str().as_bytes()).expect("the folder was created");
         before_exec::add(command, vec![Step::Enter(Arc::clone(view)), Step::ChangeFolder { path, is_needed: true }]);
-        users::run_as(command, account.user, account.group, &account.groups);
+        users::run_as(command, &self.user, &account.groups);
     }
 }
