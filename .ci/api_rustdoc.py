@@ -12,7 +12,7 @@ from typing import Any
 from api_listing import Promise
 
 # These crates promise only what another crate exports from them.
-INNER_CRATE = re.compile(r"(harness|plan)/[^/]+/src/lib\.rs")
+INNER_CRATE = re.compile(r"(containers|harness|plan)/[^/]+/src/lib\.rs")
 # Programs for a stable Rust cannot name these.
 UNSTABLE_TRAITS = {"Freeze", "StructuralPartialEq", "TrivialClone", "UnsafeUnpin"}
 AUTO_TRAITS = ["RefUnwindSafe", "Send", "Sync", "Unpin", "UnwindSafe"]

@@ -302,7 +302,8 @@ fn the_machine_and_the_harness_leave_unsafe_code_to_the_crate_linux() {
     let mut files = files_with("unsafe_code");
     files.retain(|file| file.starts_with("machine/") || file.starts_with("harness/"));
     // These promise that their own code allocates no memory after a fork, and the first one has a test that does so.
-    let allowed = ["halted", "probe", "tracer"].map(|name| format!("machine/src/clock/{name}.rs"));
+    let allowed =
+        ["clock/halted", "clock/probe", "clock/tracer", "users/tracer"].map(|name| format!("machine/src/{name}.rs"));
     assert_eq!(files, allowed.into());
 }
 
@@ -529,6 +530,10 @@ const NAMES_ALLOWED: &[(&str, &str)] = &[
     // A setting, and a field of a request for a vote.
     ("plan/inner/src/planner.rs", "rate"),
     ("checker/src/raft_messages/decode/json/mod.rs", "transfer"),
+    // A key of a system file, a device, and the default nemeses of a test without a workload.
+    ("harness/systems/src/described/lifecycle.rs", "clients"),
+    ("machine/src/world/sandbox/container/root.rs", "full"),
+    ("plan/inner/src/system_defaults.rs", "kill"),
 ];
 
 /// Returns the names of nemeses and of kinds of faults that some code uses: as a text, in a list such as `"kill,pause"`,

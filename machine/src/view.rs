@@ -4,14 +4,16 @@
 //! same paths. They find it by the address at which they reach the node, which no other cluster has. If a system file
 //! gives nodes or commands another root folder or mounts, an address has several views.
 
-use crate::{mounts::on_thread, world::sandbox::container::Instance};
+use crate::mounts::on_thread;
 use nix::{
     sched::{CloneFlags, setns, unshare},
     unistd::{getgid, getuid},
 };
 use std::{
+    any::Any,
     collections::BTreeMap,
     ffi::{CString, OsStr},
+    fmt::Debug,
     fs::File,
     io,
     net::IpAddr,
@@ -68,6 +70,19 @@ impl Viewer {
     }
 }
 
+/// The node of a view whose files are those of an image.
+pub(crate) trait InContainer: Any + Debug + Send + Sync {
+    fn image(&self) -> &str;
+
+    fn directory(&self) -> &Path;
+
+    /// Returns the default of `PATH`.
+    fn search_path(&self) -> &str;
+
+    /// Makes a command start inside of the node. `view` is the mount namespace.
+    fn place(&self, view: &Arc<File>, command: &mut Command);
+}
+
 /// The differences of a view from that of clients.
 #[derive(Debug)]
 pub(crate) struct Changes {
@@ -75,7 +90,7 @@ pub(crate) struct Changes {
     pub root: Option<PathBuf>,
     /// The further paths that lead to the data of nodes.
     pub data: Vec<PathBuf>,
-    pub instance: Option<Arc<Instance>>,
+    pub instance: Option<Arc<dyn InContainer>>,
 }
 
 #[derive(Debug)]
@@ -95,7 +110,7 @@ impl View {
         })
     }
 
-    pub fn instance(&self) -> Option<&Instance> {
+    pub fn instance(&self) -> Option<&dyn InContainer> {
         self.changes.as_ref()?.instance.as_deref()
     }
 
@@ -133,7 +148,7 @@ pub fn data(address: IpAddr) -> Option<PathBuf> {
 /// Returns the working directory of a view in a container.
 #[doc(hidden)]
 pub fn working_directory(address: IpAddr, viewer: Viewer) -> Option<PathBuf> {
-    Some(find(address, viewer)?.instance()?.container.directory.clone())
+    Some(find(address, viewer)?.instance()?.directory().to_owned())
 }
 
 pub(crate) fn find(address: IpAddr, viewer: Viewer) -> Option<Arc<View>> {

@@ -60,9 +60,22 @@ pub fn enter_world(test: &RunSpec) -> Result<(), Failure> {
 pub fn writable(test: &RunSpec) -> Result<(), Failure> {
     let refuse = |error: io::Error| Failure::bad_input(format!("--out {}: {}", test.out.display(), Mend(&error)));
     fs::create_dir_all(&test.out).map_err(refuse)?;
+    hide_from_containers(test).map_err(refuse)?;
     let probe = test.out.join(format!(".writable-{}", std::process::id()));
     fs::write(&probe, b"").map_err(refuse)?;
     fs::remove_file(&probe).map_err(refuse)
+}
+
+/// A container may mount the project, which has the folder of the runs. A folder with other files of the user stays visible.
+fn hide_from_containers(test: &RunSpec) -> io::Result<()> {
+    if test.conventions().layouts.containers.is_empty() {
+        return Ok(());
+    }
+    let is_default = whitewater_plan::config::DEFAULTS.get("out").is_some_and(|name| test.out.ends_with(name));
+    if is_default || fs::read_dir(&test.out)?.next().is_none() {
+        fs::write(test.out.join(sandbox::RUNS_MARK), "")?;
+    }
+    Ok(())
 }
 
 /// Creates a new folder for many runs, such as `bugs`, or `bugs-2` if that exists.

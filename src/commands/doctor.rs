@@ -1,7 +1,7 @@
 //! `whitewater doctor`: prints what this machine supports, one line each, with the command that enables what is missing.
 
 use super::{
-    carry_out::{Program, enter_network, folder, interruptible},
+    carry_out::{Program, enter_network, folder, interruptible, writable},
     print,
 };
 use crate::{Failure, exit::Exit};
@@ -76,13 +76,14 @@ fn system(
     if let Some(missing) = missing(system.spec().programs, &test) {
         return Err(Failure::bad_input(missing));
     }
-    for sentence in whitewater_plan::images::conclusions(&test, &*system) {
+    for sentence in whitewater_plan::conclusions::of(&test, &*system) {
         print(&format!("note     {sentence}"));
     }
     if !deterministic {
         enter_network(test.network)?;
     }
     raise_open_files();
+    writable(&test)?;
     let folder = folder(&test.out, "doctor")?;
     let run = RunDir::new(fs::canonicalize(&folder).map_err(Failure::machine)?);
     let is_wrong = Cell::new(false);

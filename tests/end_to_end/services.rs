@@ -50,7 +50,7 @@ fn each_role_starts_when_its_conditions_hold_and_a_job_runs_once() {
         ("migrate", &format!("{connect} && sleep 4 && echo done"), "job = true\ndepends_on.'my.db' = 'ready'"),
         ("bucket", "sleep 1; [ ! -e again ]", "supervised = 'on-failure'"),
     ]);
-    assert_says(&system, "--nemesis kill", 0, &["keep running: web"]);
+    assert_says(&system, "--nemesis kill", 0, &["not to fail: web"]);
     assert_eq!(hits(&system), ["kill n1", "kill n3"].map(str::to_owned).into());
     assert_eq!(fs::read_to_string(system.folder().join("runs/latest/nodes/n4/stdout")).expect("output"), "up\ndone\n");
 
@@ -83,7 +83,7 @@ fn a_node_without_a_health_check_has_to_open_its_port_again() {
         let script = format!("sleep 2; [ -e again ] && {again}; {LISTEN}");
         with_fault(stack(&[("web", &script, "")]), "nemesis = 'kill'")
     };
-    assert_says(&restarted(IDLE), SCHEDULE, 1, &["web (n1) stayed unhealthy", "port 7000"]);
+    assert_says(&restarted(IDLE), SCHEDULE, 1, &["n1 (web) stayed unhealthy", "port 7000"]);
     assert_says(&restarted("exit 0"), SCHEDULE, 1, &["ended by itself"]);
     assert_says(&restarted("sleep 12"), SCHEDULE, 0, &[]);
     assert_says(&restarted("sed -i s/7000/7001/ server.py"), SCHEDULE, 0, &[]);
@@ -137,7 +137,7 @@ fn a_service_that_stays_unhealthy_is_accused_and_a_slow_one_is_not() {
     assert_says(&paused(":", "exec sleep 999"), "--nemesis pause", 1, &["did not end within"]);
     assert_says(&paused(":", "exec sleep 22"), "--nemesis pause", 0, &[]);
     let slow = paused("sleep 25; rm sick", fails);
-    assert_says(&slow, "", 0, &["only the health of the services was checked", "keep running: db"]);
+    assert_says(&slow, "", 0, &["only the health of the services was checked", "not to fail: db"]);
     assert_eq!(hits(&slow).len(), 2 * 5);
     assert_says(&slow, "--time-limit 9s", 0, &["not every nemesis hit these roles: db, web"]);
 
@@ -152,4 +152,14 @@ fn doctor_restarts_each_role_of_a_system_without_a_workload() {
     let system = stack(&[("web", IDLE, "ready = ['test', '-e', '{data}/once']"), ("migrate", "true", "job = true")]);
     let said = system.run("doctor --system system.toml", 0);
     assert!(said.contains("role web: n1 was ready") && said.contains("role migrate: it has exited with 0"), "{said}");
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_service_that_fails_some_seconds_after_its_restart_is_noticed() {
+    let ready = "ready = ['test', '!', '-e', '{data}/sick']";
+    let late = stack(&[("web", &format!("[ -e again ] && sleep 8 && : > sick; {IDLE}"), ready)]);
+    assert_says(&with_fault(late, "nemesis = 'kill'"), SCHEDULE, 1, &["stayed unhealthy"]);
+    let quits = stack(&[("web", &format!("[ -e again ] || {IDLE}"), "supervised = true")]);
+    assert_says(&with_fault(quits, "nemesis = 'kill'"), SCHEDULE, 0, &["web still exited and was restarted"]);
 }

@@ -8,8 +8,8 @@ pub enum Error {
     Read { path: PathBuf, error: io::Error },
     #[error("{}: {reason}", path.display())]
     Invalid { path: PathBuf, reason: String },
-    #[error("{} cannot be tested as it is:{}", path.display(), lines(refusals))]
-    Refused { path: PathBuf, refusals: Vec<Refusal> },
+    #[error("the stack cannot be tested as it is:{}", lines(refusals))]
+    Refused { refusals: Vec<Refusal> },
 }
 
 /// A key that is wrong, or whose effect a node cannot have.

@@ -53,7 +53,7 @@ pub fn translate(path: &Path, variables: &BTreeMap<String, String>) -> Result<Tr
     let (notes, warnings) = (report.notes(), report.warnings());
     let refusals = report.into_refusals();
     if !refusals.is_empty() {
-        return Err(Error::Refused { path: path.to_owned(), refusals });
+        return Err(Error::Refused { refusals });
     }
     Ok(Translation { text, notes, warnings, build_commands: stack.build_commands() })
 }

@@ -206,6 +206,7 @@ pub struct Volume {
 #[derive(Default, Deserialize)]
 #[serde(default, expecting = "a mapping")]
 pub struct Network {
+    pub name: Option<String>,
     pub external: Flag,
     pub enable_ipv6: Flag,
     pub ipam: Ipam,

@@ -12,8 +12,7 @@ use crate::{
     lock,
     own_failure::{FirstError, OwnFailure, Part},
     program,
-    view::{self, View, Viewer},
-    world::sandbox::container::Container,
+    view::{self, InContainer, View, Viewer},
 };
 use file::Defect;
 #[doc(hidden)]
@@ -121,8 +120,8 @@ impl Launch {
         Launch { view: view::find(address, viewer).filter(|view| view.changes.is_some()), folder, ..self }
     }
 
-    fn container(&self) -> Option<&Container> {
-        Some(&self.view.as_ref()?.instance()?.container)
+    fn container(&self) -> Option<&dyn InContainer> {
+        self.view.as_ref()?.instance()
     }
 
     fn root(&self) -> Option<&Path> {
@@ -145,7 +144,7 @@ impl Launch {
 
     fn mistake(&self, cause: String) -> CannotStart {
         let place = match (self.container(), self.root()) {
-            (Some(container), _) => format!(" (in the image {})", container.image),
+            (Some(container), _) => format!(" (in the image {})", container.image()),
             (None, Some(root)) => format!(" (in the root folder {})", root.display()),
             (None, None) => String::new(),
         };
@@ -225,7 +224,7 @@ impl Launch {
 
     fn search_path(&self) -> OsString {
         let usual = || match (self.container(), self.root()) {
-            (Some(container), _) if let Some(path) = container.environment.get("PATH") => Some(path.into()),
+            (Some(container), _) => Some(container.search_path().into()),
             (None, None) => env::var_os("PATH"),
             _ => Some(view::SEARCH_PATH.into()),
         };

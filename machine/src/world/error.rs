@@ -137,7 +137,7 @@ impl WorldError {
 fn advice(status: Option<ExitStatus>) -> &'static str {
     match status.is_some_and(|status| status.success()) {
         true => {
-            "; if its program goes on in the background, add the option to `command` that keeps it in the foreground"
+            "; if its program goes on in the background, add the option to `command` that keeps it in the foreground; if it is meant to end, give its role `job = true`"
         }
         false => "",
     }

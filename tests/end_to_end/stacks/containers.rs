@@ -92,9 +92,21 @@ fn a_probe_sees_the_settings_of_its_image_and_service_and_changes_no_file_of_the
     assert!(said.contains("app keeps its data in /data, where disk faults reach it; /shared is shared"), "{said}");
 }
 
+const STORE_WITH_JOB: &str = r#"
+services:
+  store:
+    image: store
+    volumes: ["one:/one", "./two:/two"]
+    tmpfs: /memory
+    depends_on: { fill: { condition: service_completed_successfully } }
+  fill: { image: store, volumes: ["one:/one"], command: "sh -c 'echo filled >/one/filled'" }
+volumes: { one: {} }
+x-whitewater: { commands: { on: store } }
+"#;
+
 const STORE: &str = r#"#!/bin/sh
-echo start: $(cat /one/* /two/* /memory/* /layer)
-for file in /one/synced /two/synced /memory/file /layer; do echo $file >$file; done
+echo start: $(cat /one/* /two/* /memory/* /dev/shm/* /layer)
+for file in /one/synced /two/synced /memory/file /dev/shm/file /layer; do echo $file >$file; done
 sync
 exec httpd -f
 "#;
@@ -102,10 +114,7 @@ exec httpd -f
 #[test]
 #[ignore = "needs BusyBox and a sandbox"]
 fn a_power_failure_reaches_each_volume() {
-    let stack = with_idle_driver(
-        "services: { store: { image: store, volumes: [/one, ./two:/two], tmpfs: /memory } }\n\
-         x-whitewater: { commands: { on: store } }",
-    );
+    let stack = with_idle_driver(STORE_WITH_JOB);
     stack.write("files/bin/store", STORE);
     stack.write("project/two/given", "given\n");
     stack.write("project/commands/serial_driver_idle", "#!/bin/sh\necho unsynced | tee -a /one/synced /two/synced\n");
@@ -118,7 +127,11 @@ fn a_power_failure_reaches_each_volume() {
     stack.write("project/faults.toml", &format!("version = 1\nfaults = [{{ {fault} }}]"));
     for mode in MODES {
         stack.test(&format!("--commands commands --schedule faults.toml --time-limit 3s {mode}"), 0);
-        assert_eq!(stack.output_of("n1"), "start: given\nstart: /one/synced given /two/synced /layer\n", "{mode}");
+        assert_eq!(
+            stack.output_of("n1"),
+            "start: filled given\nstart: filled /one/synced given /two/synced /layer\n",
+            "{mode}"
+        );
         assert!(!stack.path("project/two/synced").exists());
     }
 }
@@ -156,5 +169,24 @@ fn a_named_nemesis_reaches_each_of_many_services() {
     stack.test("--deterministic --commands commands --concurrency 1 --rate 5 --nemesis kill", 0);
     for number in 1..=15 {
         assert!(stack.output_of(&format!("n{number}")).starts_with("up\nup\n"), "n{number} was not restarted");
+    }
+}
+
+#[test]
+#[ignore = "needs BusyBox and a sandbox"]
+fn a_mounted_project_of_any_size_has_no_runs_and_shares_a_new_folder() {
+    let stack = with_idle_driver("services: { app: { image: app, volumes: ['.:/app', './dist:/site'] } }");
+    stack.write(
+        "files/bin/app",
+        "#!/bin/sh\necho built >/app/dist/page\ncat /site/page\nls -A /app/runs\nexec httpd -f\n",
+    );
+    stack.build("app", &Config { command: words("app"), ..Config::default() });
+    for bytes in [1, 40 << 20] {
+        stack.write("project/file", &"x".repeat(bytes));
+        for mode in MODES {
+            stack.test(&format!("--commands commands --nemesis none --time-limit 1s {mode}"), 0);
+            assert_eq!(stack.output_of("n1"), "built\n", "{mode}");
+            assert!(!stack.path("project/dist").exists());
+        }
     }
 }

@@ -23,7 +23,7 @@ fn a_template_in_an_image_fails_and_replays_with_its_own_image_or_its_packed_fil
     let config = Config { command: words("server"), ..Config::default() };
     let digest = stack.build("app", &config);
     let options = "--deterministic --nemesis none --time-limit 1s";
-    stack.test(&format!("{options} --variant good"), 0);
+    assert!(stack.test(&format!("{options} --variant good"), 0).contains("only one of the test templates bad, good"));
     assert!(stack.test(&format!("{options} --variant bad"), 1).contains("the sum is wrong"));
     assert!(stack.read("project/runs/latest/test.json").contains(&digest));
     let run = stack.path("project/runs/latest").canonicalize().expect("a run");

@@ -75,7 +75,26 @@ pub fn collect<'a>(stack: &'a Stack, report: &mut Report) -> BTreeMap<&'a str, M
         reader.read();
         all.insert(name, reader.mounts);
     }
+    keep_inner_folders(&mut all);
     all
+}
+
+/// A folder inside of another bind mount cannot be a volume: a node may fill or read it through the outer one.
+fn keep_inner_folders(all: &mut BTreeMap<&str, Mounts>) {
+    let sources = all.values().flat_map(Mounts::values).map(|mount| &mount.source);
+    let bound =
+        Vec::from_iter(sources.filter_map(|it| if let Source::Bind(path) = it { Some(path.clone()) } else { None }));
+    let lies_in = |path: &Path, outer: &Path| {
+        let rest = if outer == Path::new(".") { Ok(path) } else { path.strip_prefix(outer) };
+        rest.is_ok_and(|rest| rest.is_relative() && !rest.starts_with(".."))
+    };
+    for mount in all.values_mut().flat_map(Mounts::values_mut) {
+        if let Source::Volume(Volume::Folder(path)) = &mount.source
+            && bound.iter().any(|outer| lies_in(path, outer))
+        {
+            mount.source = Source::Bind(path.clone());
+        }
+    }
 }
 
 struct Reader<'a> {
@@ -191,7 +210,7 @@ impl Reader<'_> {
         match absolute.metadata() {
             Err(error) if error.kind() == ErrorKind::NotFound && may_create => {
                 self.report
-                    .warn(self.name, format!("{} does not exist, so a new volume takes its place", path.display()));
+                    .warn(self.name, format!("{} does not exist, so an empty folder takes its place", path.display()));
                 Ok(Source::Volume(Volume::Folder(path.to_owned())))
             }
             Err(error) => Err(Mistake::Unreadable(path.to_owned(), error)),

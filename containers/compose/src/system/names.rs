@@ -27,7 +27,7 @@ impl<'a> Names<'a> {
     pub fn new(stack: &'a Stack, addresses: &Addresses<'a>, report: &mut Report) -> Names<'a> {
         let (mut names, mut private) = (Names::default(), Vec::new());
         for (user, service) in stack.services() {
-            for name in public_names(user, service) {
+            for name in public_names(user, service).into_iter().chain(names_in_networks(user, service, stack)) {
                 if !name.chars().all(is_in_name) {
                     report.warn(user, format!("{name:?} is no host name, and does not resolve"));
                     continue;
@@ -97,7 +97,10 @@ impl<'a> Names<'a> {
     fn check_networks(&self, stack: &Stack, report: &mut Report) {
         let used = BTreeSet::from_iter(stack.services.values().flat_map(networks));
         if used.len() > 1 {
-            report.note(None, format!("all nodes share one network, in place of {}", list(&used)));
+            report.warn(
+                None,
+                format!("all nodes share one network, in place of {}, so each reaches all others", list(&used)),
+            );
         }
         for (name, network) in stack.definitions.networks.iter().filter(|(name, _)| used.contains(name.as_str())) {
             if network.external.0 {
@@ -126,6 +129,15 @@ fn ambiguous(name: &str, owners: &BTreeSet<&str>) -> String {
 
 fn networks(service: &Service) -> Vec<&str> {
     if service.networks.is_empty() { vec!["default"] } else { service.networks.keys().map(String::as_str).collect() }
+}
+
+/// Docker also resolves `SERVICE.NETWORK`.
+fn names_in_networks(name: &str, service: &Service, stack: &Stack) -> Vec<String> {
+    let in_network = |key: &str| match stack.definitions.networks.get(key).and_then(|network| network.name.as_ref()) {
+        Some(network) => format!("{name}.{network}"),
+        None => format!("{name}.{}_{key}", stack.project.name),
+    };
+    networks(service).into_iter().map(in_network).collect()
 }
 
 fn public_names(name: &str, service: &Service) -> Vec<String> {

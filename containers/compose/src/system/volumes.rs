@@ -15,7 +15,7 @@ impl Volumes {
                 match &mount.source {
                     Source::Volume(volume) => drop(users.entry(volume).or_default().insert(service)),
                     Source::Bind(path) if !mount.is_read_only && stack.project.folder.join(path).is_dir() => {
-                        report.note(service, format!("{target} is a bind mount, so data there gets no disk faults"));
+                        report.note(service, format!("{target} is a bind mount, so data there gets no disk faults unless the image has a volume there"));
                     }
                     _ => {}
                 }
@@ -32,7 +32,10 @@ impl Volumes {
             if is_shared {
                 report.warn(
                     None,
-                    format!("the volume {name} gets no disk faults, because the nodes of {} share it", list(services)),
+                    format!(
+                        "the volume {name} gets no disk faults if its users ({}) run at the same time",
+                        list(services)
+                    ),
                 );
             }
             for other in users.keys() {

@@ -41,7 +41,8 @@ fn an_override_file_merges_each_key_by_its_own_rule() {
            tmpfs: !override /u, volumes: [/m/]}}",
     );
     let expected = json!({
-        "role": "a", "image": "i", "host_names": ["shop-a-1"], "command": ["y"], "environment": {"A": "1", "B": "2"},
+        "role": "a", "image": "i", "aliases": ["a.shop_default"],
+        "host_names": ["shop-a-1"], "command": ["y"], "environment": {"A": "1", "B": "2"},
         "groups": ["1", "2"], "mounts": {"/m": "{volume:a-m}", "/u": "{memory}"},
     });
     assert_eq!(project.role("a"), expected);

@@ -15,8 +15,8 @@ fn each_key_reaches_its_role() {
         ("user: 1000", "user", json!("1000")),
         ("read_only: true", "read_only", json!(["/"])),
         ("hostname: h", "hostname", json!("h")),
-        ("container_name: c", "aliases", json!(["c"])),
-        ("networks: {default: {aliases: [x]}}", "aliases", json!(["x"])),
+        ("container_name: c", "aliases", json!(["a.shop_default", "c"])),
+        ("networks: {default: {aliases: [x]}}", "aliases", json!(["a.shop_default", "x"])),
         ("extra_hosts: ['x:::1', y=127.0.0.2]", "extra_hosts", json!({"x": "::1", "y": "127.0.0.2"})),
         ("healthcheck: {test: a || b}", "ready", json!(["/bin/sh", "-c", "a || b"])),
         ("healthcheck: {test: [CMD, a]}", "ready", json!(["a"])),
@@ -54,7 +54,7 @@ fn waits_make_jobs_and_add_up_to_the_start_limit() {
     assert_eq!((&system["test"]["nodes"], &system["node"]["count"]), (&json!(2), &Value::Null));
     assert_eq!(system["roles"]["migrate"]["job"], true);
     assert_eq!(system["roles"]["migrate"]["depends_on"], json!({"db": "ready"}));
-    assert_eq!(system["roles"]["db"]["aliases"], json!(["store"]));
+    assert_eq!(system["roles"]["db"]["aliases"], json!(["db.shop_default", "store"]));
 }
 
 #[test]
@@ -87,7 +87,7 @@ fn a_fixed_address_is_replaced_unless_it_is_in_a_mounted_file() {
         "\nnetworks: {net: {ipam: {config: [{subnet: 10.5.0.0/24}]}}}",
     ]);
     assert_eq!(project.role("a")["command"], json!(["é{hosts:db}:1", "10.5.0.20", "{{{hosts:db}}}"]));
-    assert_eq!(project.role("db")["aliases"], json!(["x"]));
+    assert_eq!(project.role("db")["aliases"], json!(["db.shop_net", "x"]));
     project.assert_warns("has the address 10.5.0.20");
     project.file("etc/peers", "10.5.0.2\n").assert_refused("etc/peers has 10.5.0.2");
 }

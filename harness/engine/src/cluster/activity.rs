@@ -81,7 +81,7 @@ impl Activity {
         *self.last_fault.borrow() > Some(time)
     }
 
-    pub(super) fn last_heal(&self) -> Option<Instant> {
+    pub(crate) fn last_heal(&self) -> Option<Instant> {
         *self.last_heal.borrow()
     }
 

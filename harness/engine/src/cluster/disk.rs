@@ -5,6 +5,7 @@ use crate::{
     disk::{NodeDisk, Space},
     system::{InnerFault, InnerRequest, NodePart, System},
     test::{Equipment, NodeSpec, Test},
+    view::{self, Viewer},
     world::{ProcessState, WorldError, sandbox},
 };
 use std::{collections::BTreeMap, io};
@@ -23,7 +24,9 @@ impl Cluster {
         if let Some(disk) = self.disk(name) {
             disk.start().map_err(failed)?;
         }
-        if is_down {
+        if is_down && view::working_directory(client.ip(), Viewer::Node).is_some() {
+            // Each start of a container has new shared memory.
+            self.clear_memory(name);
             sandbox::mount_volumes(client.ip()).map_err(failed)?;
         }
         if has_noticed_damage && !self.test.beyond_contract {

@@ -118,6 +118,17 @@ impl Cluster {
         self.unexpected_exits().iter().any(|exit| self.state(&exit.node) == ProcessState::Dead)
     }
 
+    /// Returns whether a supervisor has had to restart a node well after the last fault.
+    pub(crate) fn has_stopped_in_calm(&self, node: &str) -> bool {
+        let Some(heal) = self.activity.last_heal() else { return false };
+        self.stops().iter().any(|stop| stop.exit.node == node && stop.exit.noticed > heal + STEADY)
+    }
+
+    /// Returns whether the last check of a node has needed more than the usual time.
+    pub(crate) fn has_slow_check(&self, node: &str) -> bool {
+        lock(&self.health).get(node).is_some_and(|health| health.passed.is_some() && health.timeouts > 0)
+    }
+
     pub(crate) fn has_unhealthy_node(&self) -> bool {
         lock(&self.health).values().any(|health| health.overdue.is_some())
     }

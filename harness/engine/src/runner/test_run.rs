@@ -279,7 +279,7 @@ impl TestRun<'_> {
             let walk = self.test.walk.clone().map(|walk| (walk, self.run.notes()));
             self.points.begin(disks, self.cluster.hosts(), clients.clock.epoch(), walk);
         }
-        let worked = self.work(clients, plan, log, progress).await?;
+        let worked = Box::pin(self.work(clients, plan, log, progress)).await?;
         if self.cluster.mistake().await.is_some() {
             return Ok(());
         }

@@ -2,7 +2,6 @@
 //!
 //! A program must [`enter`] the sandbox before it has a second thread. No root privileges are needed.
 
-pub use whitewater_machine::world::sandbox::enter_user_namespace;
 pub use whitewater_machine::world::sandbox::{
     CLIENT_PORT, Obstacle, PEER_PORT, Served, check, enter, measure_round_trips,
 };
@@ -10,6 +9,7 @@ pub(crate) use whitewater_machine::world::sandbox::{
     ROOTS,
     container::{mount_volumes, unmount_volumes},
 };
+pub use whitewater_machine::world::sandbox::{container::RUNS_MARK, enter_user_namespace};
 
 use super::{ProcessWorld, WorldError, site};
 use crate::{store::RunDir, test::Test};

@@ -32,6 +32,9 @@ pub enum Topic {
     OnlyHealth,
     NoHealthCheck { roles: Vec<String> },
     HealthAfterDamage,
+    StillRestarting { role: String },
+    SlowHealthCheck { role: String },
+    OneTemplate { templates: Vec<String> },
     // Only stored files have such a topic. It is shown and counted, and decides nothing.
     Retired { sentence: String },
 }
@@ -86,9 +89,18 @@ impl fmt::Display for Topic {
                 "only the health of the services was checked, and none of their data or answers; --commands adds a workload"
             }
             Topic::NoHealthCheck { roles } => &format!(
-                "without a health check, it was enough for these roles to start and keep running: {}",
+                "without a health check, it was enough for these roles to start and not to fail: {}",
                 roles.join(", ")
             ),
+            Topic::StillRestarting { role } => &format!(
+                "{role} still exited and was restarted after the last fault, which is right only if it is meant to end"
+            ),
+            Topic::SlowHealthCheck { role } => {
+                &format!("the health check of {role} took over 5 s in the end; its own timeout is not enforced")
+            }
+            Topic::OneTemplate { templates } => {
+                &format!("a run has only one of the test templates {}; --variant chooses it", templates.join(", "))
+            }
             Topic::HealthAfterDamage => "a service stayed unhealthy, which damage that was not undone may explain",
             Topic::Retired { sentence } => sentence,
         };

@@ -14,7 +14,7 @@ use super::{
 };
 use crate::{
     span::Span,
-    system::StopProcess,
+    system::{Condition, StopProcess},
     test::{Container, Mount, Source},
     view,
 };
@@ -88,7 +88,12 @@ impl Description {
     }
 
     /// Returns the container of a role with these mounts, if the role has an image.
-    pub(super) fn container(&self, role: &str, mounts: &BTreeMap<PathBuf, MountSource>) -> Option<Container> {
+    pub(super) fn container(
+        &self,
+        role: &str,
+        nodes: usize,
+        mounts: &BTreeMap<PathBuf, MountSource>,
+    ) -> Option<Container> {
         let node = self.of_role(Some(role));
         let pinned = self.pinned.get(role)?;
         let mut container = Container {
@@ -105,11 +110,21 @@ impl Description {
             templates: pinned.templates.clone(),
             sees_test: false,
         };
+        // The disk of the only user of a mount takes over its files. A job that has ended before is no user.
+        let is_alone = |target: &Path, is_same: &dyn Fn(&MountSource) -> bool| {
+            let mut others = self.nodes().filter(|(other, _)| *other != role && !self.starts_after_job(role, other));
+            let is_shared = nodes > 1 || others.any(|(_, other)| other.mounts.values().any(is_same));
+            !is_shared && !node.read_only.contains(target) && !hides_own_files(target)
+        };
         for (target, source) in mounts.clone() {
             match source {
                 MountSource::Plain(Source::Path(path)) => _ = container.mounts.insert(target, Mount::Path(path)),
                 MountSource::Plain(Source::Data(_)) => _ = container.volumes.insert(target, String::new()),
                 MountSource::Volume(name) => _ = container.volumes.insert(target, name),
+                MountSource::OfContainer(Mount::Shared(ref name)) if is_alone(&target, &|other| *other == source) => {
+                    container.mounts.insert(target.clone(), Mount::Shared(name.clone()));
+                    container.volumes.insert(target, name.clone());
+                }
                 MountSource::OfContainer(mount) => _ = container.mounts.insert(target, mount),
             }
         }
@@ -117,7 +132,7 @@ impl Description {
             let is_own_data = match mounts.get(target) {
                 None => true,
                 Some(MountSource::Plain(Source::Path(path))) => {
-                    !node.read_only.contains(target) && !self.is_shared(role, path)
+                    is_alone(target, &|other| matches!(other.plain(), Some(Source::Path(it)) if lies_in(it, path)))
                 }
                 Some(_) => false,
             };
@@ -132,11 +147,19 @@ impl Description {
         Some(container)
     }
 
-    /// Returns whether other nodes than one of this role mount a folder of the machine, or a part of it.
-    fn is_shared(&self, role: &str, folder: &Path) -> bool {
-        let plain = |path: &Path| PathBuf::from_iter(path.components().filter(|part| *part != Component::CurDir));
-        let mut of_others = self.nodes().filter(|(other, _)| *other != role).flat_map(|(_, node)| node.bind_mounts());
-        self.of_role(Some(role)).count > Some(1) || of_others.any(|(_, other)| plain(other).starts_with(plain(folder)))
+    /// Returns whether a role waits for the end of a job, directly or through other roles.
+    fn starts_after_job(&self, role: &str, job: &str) -> bool {
+        self.of_role(Some(role)).depends_on.iter().any(|(other, condition)| {
+            other == job && *condition == Condition::Completed || self.starts_after_job(other, job)
+        })
+    }
+
+    /// Returns whether a path lies inside of a folder that a container mounts, so that a node may create it.
+    pub(super) fn is_in_bind_mount(&self, path: &Path) -> bool {
+        let containers = self.nodes().filter(|(_, node)| node.image.is_some());
+        containers
+            .flat_map(|(_, node)| node.bind_mounts())
+            .any(|(_, folder)| lies_in(path, folder) && !lies_in(folder, path))
     }
 
     pub(super) fn check_images(&self) -> Result<(), Mistake> {
@@ -261,6 +284,11 @@ impl NodeDescription {
             Some((key, format!("{wrong:?} is no host name")))
         })
     }
+}
+
+fn lies_in(path: &Path, folder: &Path) -> bool {
+    let plain = |path: &Path| PathBuf::from_iter(path.components().filter(|part| *part != Component::CurDir));
+    plain(path).strip_prefix(plain(folder)).is_ok_and(|rest| rest.is_relative() && !rest.starts_with(".."))
 }
 
 fn is_of_kernel(path: &Path) -> bool {

@@ -49,12 +49,14 @@ impl Description {
         mounts
     }
 
-    pub(super) fn layouts(&self, has_commands: bool) -> Layouts {
+    /// `first_nodes` is the number of nodes of the first role.
+    pub(super) fn layouts(&self, has_commands: bool, first_nodes: usize) -> Layouts {
         let mut layouts = Layouts::default();
         for (role, node) in self.nodes() {
             let mounts = self.mounts_of(role, has_commands);
             let mut aliases = node.aliases.clone();
-            if let Some(mut container) = self.container(role, &mounts) {
+            let count = if role == self.first_role() { first_nodes } else { node.count.unwrap_or(1) };
+            if let Some(mut container) = self.container(role, count, &mounts) {
                 let has_own_commands = node.commands.is_some() || !container.templates.is_empty();
                 container.sees_test = has_commands && (has_own_commands || self.shares_files_with_commands(role))
                     || self.raft.as_ref().is_some_and(|raft| raft.messages == MessageSource::Printed);
@@ -112,7 +114,7 @@ impl Description {
     #[doc(hidden)]
     pub fn check_paths(&self, folder: &Path) -> Result<(), Mistake> {
         for (table, layout) in self.written_layouts() {
-            for (source, target) in layout.paths() {
+            for (source, target) in layout.paths().filter(|(source, _)| !self.is_in_bind_mount(source)) {
                 let target = target.display().to_string();
                 let is_root = target == "/";
                 let keys = if is_root { vec!["root"] } else { vec!["mounts", &target] };

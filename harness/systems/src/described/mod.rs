@@ -160,7 +160,7 @@ impl System for DescribedSystem {
         let raft = self.description.raft.as_ref().and_then(RaftSettings::if_on);
         let mut conventions = test.implied_conventions();
         conventions.has_client_programs &= !matches!(self.description.client.access, Access::Http(_));
-        let layouts = self.description.layouts(test.commands.is_some());
+        let layouts = self.description.layouts(test.commands.is_some(), test.first_nodes().len());
         let has_commands_on_nodes =
             test.commands.is_some() && self.spec.command_rules.on.is_some() || !layouts.command_folders.is_empty();
         // The programs of an image expect `/run` for themselves, as in a container.

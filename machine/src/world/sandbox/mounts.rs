@@ -116,7 +116,7 @@ pub(super) fn create(
                 let changes = Changes {
                     root: None,
                     data: container.volumes.keys().cloned().collect(),
-                    instance: Some(Arc::clone(&instance)),
+                    instance: Some(instance.clone()),
                 };
                 views.push(view::register(address, Viewer::Node, data.clone(), Some(changes))?);
             }

@@ -1,9 +1,6 @@
 //! Finds and unpacks the images of a system file, and appends their digests and settings to its text.
 
-mod conclusions;
 pub(crate) mod templates;
-
-pub use conclusions::conclusions;
 
 use crate::toml_text;
 use std::{

@@ -123,7 +123,7 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     if !unused.is_empty() {
         fault.evidence.numbers.extend(unused.iter().map(|node| (format!("{node} {STORED_NOTHING}"), 1)));
         let said = format!(
-            "{} stored nothing in the data folder, {{data}}, or in a volume, so the power failure had nothing to lose",
+            "{} stored nothing in the data folder, {{data}}, or in an unshared volume once it was ready, so the power failure had nothing to lose",
             unused.join(" ")
         );
         fault.evidence.note = format!("{said}; {}", fault.evidence.note);
@@ -150,7 +150,7 @@ fn unused_disks(faults: &[Fault], nodes: &[String]) -> Vec<String> {
     };
     let nodes = Vec::from_iter(nodes.iter().filter(is_unused).map(String::as_str)).join(" ");
     let sentence = format!(
-        "{nodes} stored nothing in the data folder, {{data}}, or in a volume, so power failures had nothing to lose"
+        "{nodes} stored nothing in the data folder, {{data}}, or in an unshared volume once it was ready, so power failures had nothing to lose"
     );
     if nodes.is_empty() { Vec::new() } else { vec![sentence] }
 }

@@ -25,13 +25,21 @@ pub(super) async fn check(cluster: &Cluster, nodes: &[String], clock: Clock, pro
         let role = cluster.role_spec(node);
         !cluster.has_completed(node) && (is_only_check || role.must_regain_health && role.can_repeat_check())
     };
-    if is_only_check {
-        // A service may notice a fault only after it is over.
-        cluster.sleep(CHECK_INTERVAL).await;
-    }
     let demanded = Vec::from_iter(nodes.iter().filter(is_demanded));
-    let answers = join_all(demanded.iter().map(|node| cluster.await_health(node))).await;
+    let answers = join_all(demanded.iter().map(|node| observe(cluster, node))).await;
     let unhealthy = Vec::from_iter(answers.into_iter().filter_map(Result::err));
+
+    for node in &demanded {
+        let role = cluster.test().role_name(node).to_owned();
+        let topic = if cluster.has_stopped_in_calm(node) {
+            Topic::StillRestarting { role }
+        } else if cluster.has_slow_check(node) {
+            Topic::SlowHealthCheck { role }
+        } else {
+            continue;
+        };
+        progress.gaps.push(Gap::skipped(topic, ""));
+    }
 
     // A service may need the one that has the damage.
     let has_damage = cluster.nodes().iter().any(|node| cluster.has_damaged_data(node) || !nodes.contains(node));
@@ -55,6 +63,20 @@ pub(super) async fn check(cluster: &Cluster, nodes: &[String], clock: Clock, pro
     // Beside a workload, a success must not count as a judgement of its operations.
     progress.health = (is_only_check || is_accused).then_some(judged);
     is_accused
+}
+
+/// Waits until a node is healthy. A service may notice a fault only after it is over, so without a workload it also has to be
+/// healthy when the time for its recovery has passed.
+async fn observe(cluster: &Cluster, node: &str) -> Result<(), Unhealthy> {
+    if cluster.test().checks_only_health() {
+        let recovery = Duration::from_millis(cluster.test().recovery_ms);
+        let end = cluster.activity.last_heal().map_or(cluster.now() + CHECK_INTERVAL, |heal| heal + recovery);
+        while cluster.now() < end && !cluster.has_crashed_node() && !cluster.has_unhealthy_node() {
+            cluster.await_health(node).await?;
+            cluster.sleep(CHECK_INTERVAL).await;
+        }
+    }
+    cluster.await_health(node).await
 }
 
 fn violation(unhealthy: &Unhealthy, cluster: &Cluster, clock: Clock) -> (Violation, Origin) {

@@ -3,7 +3,7 @@
 //! | file | job |
 //! | --- | --- |
 //! | `root` | builds the root folder of each node, before a simulation starts |
-//! | `sources` | the files that mounts show. Changes to them go to memory |
+//! | `sources`, `survey` | the files that mounts show. Changes to them go to memory |
 //! | `instance` | enters a root folder, and starts programs in it |
 //! | `volumes` | mounts folders of the node's disk |
 //! | `dns` | resolves the names of nodes |
@@ -12,16 +12,22 @@ pub(super) mod dns;
 mod instance;
 pub(super) mod root;
 mod sources;
+mod survey;
 mod volumes;
 
 pub(crate) use instance::Instance;
+pub use survey::RUNS_MARK;
 pub use volumes::{mount_volumes, unmount_volumes};
 
+use crate::view::{InContainer, SEARCH_PATH};
 use serde::{Deserialize, Serialize};
 use std::{
     collections::{BTreeMap, BTreeSet},
+    fs::File,
     net::IpAddr,
     path::{Path, PathBuf},
+    process::Command,
+    sync::Arc,
 };
 use whitewater_image::{Account, Cache, Digest};
 
@@ -71,6 +77,24 @@ pub enum Mount {
     Memory,
     /// A file with this content.
     Text(String),
+}
+
+impl InContainer for Instance {
+    fn image(&self) -> &str {
+        &self.container.image
+    }
+
+    fn directory(&self) -> &Path {
+        &self.container.directory
+    }
+
+    fn search_path(&self) -> &str {
+        self.container.environment.get("PATH").map_or(SEARCH_PATH, String::as_str)
+    }
+
+    fn place(&self, view: &Arc<File>, command: &mut Command) {
+        Instance::place(self, view, command);
+    }
 }
 
 impl Container {

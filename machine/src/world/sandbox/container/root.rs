@@ -42,7 +42,7 @@ pub(in crate::world) fn build_all(containers: &Containers, base: &Path, locate: 
     for (node, container) in &containers.nodes {
         for (written, _) in container.bind_mounts() {
             let path = locate(&base.join(written));
-            let real = path.canonicalize().map_err(|error| mistake(node, format!("{}: {error}", path.display())))?;
+            let real = real_path(&path).map_err(|error| mistake(node, format!("{}: {error}", path.display())))?;
             paths.insert(written.to_owned(), real);
         }
     }
@@ -53,6 +53,16 @@ pub(in crate::world) fn build_all(containers: &Containers, base: &Path, locate: 
         let mut sources = sources.map_err(|error| mistake(first, format!("a bind mount has failed: {error}")))?;
         containers.nodes.iter().try_for_each(|(node, container)| build(node, container, &mut sources, locate))
     })
+}
+
+/// Resolves the symbolic links of a path whose last folders may not exist.
+fn real_path(path: &Path) -> io::Result<PathBuf> {
+    match (path.canonicalize(), path.parent().zip(path.file_name())) {
+        (Err(error), Some((folder, name))) if error.kind() == io::ErrorKind::NotFound => {
+            Ok(real_path(folder)?.join(name))
+        }
+        (real, _) => real,
+    }
 }
 
 fn build(node: &str, container: &Container, sources: &mut Sources, locate: Locate) -> io::Result<()> {

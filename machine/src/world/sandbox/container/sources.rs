@@ -1,6 +1,9 @@
 //! The files that the mounts of containers show. Nodes see each other's changes, but the user's files stay as they are.
 
-use super::Mount;
+use super::{
+    Mount,
+    survey::{Survey, has_runs},
+};
 use crate::{
     copy::copy_file,
     mounts::{self, mount_memory, mount_overlay, sorted_names},
@@ -37,7 +40,12 @@ impl Sources {
             copied.map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", outermost.display())))?;
             for (written, real) in paths {
                 if let Ok(rest) = real.strip_prefix(outermost) {
-                    sources.copies.insert(written.clone(), copy.iter().chain(rest).collect());
+                    let inside = PathBuf::from_iter(copy.iter().chain(rest));
+                    // A node may fill this folder through the outer mount.
+                    if !inside.exists() {
+                        fs::create_dir_all(&inside)?;
+                    }
+                    sources.copies.insert(written.clone(), inside);
                 }
             }
         }
@@ -59,7 +67,7 @@ impl Sources {
             }
             Mount::Text(text) => {
                 fs::write(&new, text)?;
-                fs::set_permissions(&new, Permissions::from_mode(0o644))?;
+                fs::set_permissions(&new, Permissions::from_mode(if text.starts_with("#!") { 0o755 } else { 0o644 }))?;
                 // A simulation shows the real time of a file that is older than its start.
                 File::open(&new)?.set_modified(SystemTime::UNIX_EPOCH)?;
             }
@@ -77,10 +85,18 @@ impl Sources {
         if !status.is_dir() {
             return copy_entry(source, copy);
         }
+        // An overlay starts at once, but a program cannot rename the folders that it finds there.
+        let survey = Survey::of(source);
+        if survey.can_be_copied {
+            return copy_tree(source, copy, &has_runs);
+        }
         fs::create_dir(copy)?;
         let layer = self.new_entry();
         let error = match mount_overlay(&mounts::open(source)?, &layer, copy) {
-            Ok(()) => return fs::set_permissions(copy, status.permissions()),
+            Ok(()) => {
+                survey.runs.iter().try_for_each(|runs| mount_memory(&copy.join(runs), "mode=755"))?;
+                return fs::set_permissions(copy, status.permissions());
+            }
             Err(error) => error,
         };
         // Linux refuses a folder with mounts in it, such as a project with the disks of another run.
@@ -91,7 +107,7 @@ impl Sources {
             let entry = source.join(&name);
             let is_mounted = fs::symlink_metadata(&entry).map_or(true, |it| it.is_dir() && it.dev() != status.dev());
             let copy = copy.join(name);
-            match if is_mounted { fs::create_dir(copy) } else { self.show_copy(&entry, &copy) } {
+            match if is_mounted || has_runs(&entry) { fs::create_dir(copy) } else { self.show_copy(&entry, &copy) } {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
                 shown => shown?,
             }

@@ -14,7 +14,7 @@ use crate::{
     test::{CommandKind, Commands, Test},
     verdict::{Gap, Harm, Judged, Retry, Topic, Trouble},
 };
-use std::{convert::Infallible, io};
+use std::{collections::BTreeSet, convert::Infallible, io};
 
 impl ActorKind for Commands {
     fn create<'a>(&'a self, setting: Setting<'a>) -> Result<Box<dyn Actors + 'a>, RunError> {
@@ -124,7 +124,11 @@ impl Actors for CommandRunner<'_> {
     fn gaps(&self) -> Vec<Gap> {
         let remark = |topic: &Topic| Gap::skipped(topic.clone(), "");
         let state = lock(&self.state);
-        state.missing_tools.iter().map(remark).chain(state.suites.gaps()).collect()
+        let layouts = self.cluster.test().conventions().layouts;
+        let all = BTreeSet::from_iter(layouts.containers.values().flat_map(|it| it.templates.keys().cloned()));
+        let has_others = all.len() > 1 && layouts.template(&self.commands.folder).next().is_some();
+        let of_templates = has_others.then(|| Topic::OneTemplate { templates: Vec::from_iter(all) });
+        state.missing_tools.iter().chain(&of_templates).map(remark).chain(state.suites.gaps()).collect()
     }
 
     fn ends(&self) -> CommandEnds {

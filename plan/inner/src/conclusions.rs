@@ -8,7 +8,7 @@ use whitewater_model::test::{Container, Mount, RunSpec};
 const SHORT_ID: usize = 12;
 
 /// Returns the sentences, none for a system without images.
-pub fn conclusions(test: &RunSpec, system: &dyn System) -> Vec<String> {
+pub fn of(test: &RunSpec, system: &dyn System) -> Vec<String> {
     let mut sentences = Vec::new();
     for (role, container) in test.conventions().layouts.containers {
         let nodes = test.nodes_of(&role).unwrap_or_else(|| test.node_names()).join(", ");
@@ -45,7 +45,8 @@ fn data(container: &Container, is_dependency: bool) -> String {
     } else {
         format!("keeps its data in {volumes}, where disk faults reach it")
     };
-    for (path, _) in container.mounts.iter().filter(|(_, mount)| matches!(mount, Mount::Shared(_))) {
+    let shared = container.mounts.iter().filter(|(_, mount)| matches!(mount, Mount::Shared(_)));
+    for (path, _) in shared.filter(|(path, _)| !container.volumes.contains_key(*path)) {
         sentence += &format!("; {} is shared, and gets no disk faults", path.display());
     }
     sentence
