@@ -33,6 +33,7 @@ const HOSTNAME_BYTES_MAX: usize = 64;
 
 /// The facts about the image of a role.
 #[derive(Clone, Debug, Serialize, Deserialize)]
+#[doc(hidden)]
 pub struct Pinned {
     pub digest: Digest,
     pub config: Config,
@@ -42,6 +43,7 @@ pub struct Pinned {
 }
 
 /// A role whose image has still to be found.
+#[doc(hidden)]
 pub struct Unpinned<'a> {
     pub role: &'a str,
     pub image: &'a str,

@@ -77,7 +77,8 @@ impl Clue {
         }
         let clue = Clue { text: word.to_owned(), label: None };
         if !clue.is_ambiguous() {
-            return (is_quoted || word.contains(char::is_numeric)).then_some(clue);
+            let names_program = ["command", "check"].contains(&before);
+            return (is_quoted && !names_program || word.contains(char::is_numeric)).then_some(clue);
         }
         let label = before.to_lowercase();
         let is_noun = label.ends_with(char::is_alphabetic) && !label.ends_with("ed") && !label.ends_with("error");

@@ -51,12 +51,14 @@ pub(super) async fn check(cluster: &Cluster, nodes: &[String], clock: Clock, pro
             progress.gaps.push(gap);
             result.into()
         }
-        None if cluster.has_crashed_node() => CheckResult::not_judged("a node has crashed".to_owned()).into(),
+        None if !cluster.unexpected_exits().is_empty() => {
+            CheckResult::not_judged("a node has crashed".to_owned()).into()
+        }
         _ => {
             let found = unhealthy.iter().map(|unhealthy| violation(unhealthy, cluster, clock)).collect();
             let count = demanded.len() as u64;
             Judged::of(found, [("nodes", count)], || {
-                format!("{} healthy in the end", plural(count, "node was", "nodes were"))
+                format!("the last check has succeeded for {}", plural(count, "node", "nodes"))
             })
         }
     };
