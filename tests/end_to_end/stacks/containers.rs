@@ -96,7 +96,7 @@ const STORE_WITH_JOB: &str = r#"
 services:
   store:
     image: store
-    volumes: ["one:/one", "./two:/two"]
+    volumes: ["one:/one", "./two:/two", /tmp]
     tmpfs: /memory
     depends_on: { fill: { condition: service_completed_successfully } }
   fill: { image: store, volumes: ["one:/one"], command: "sh -c 'echo filled >/one/filled'" }
@@ -117,7 +117,10 @@ fn a_power_failure_reaches_each_volume() {
     let stack = with_idle_driver(STORE_WITH_JOB);
     stack.write("files/bin/store", STORE);
     stack.write("project/two/given", "given\n");
-    stack.write("project/commands/serial_driver_idle", "#!/bin/sh\necho unsynced | tee -a /one/synced /two/synced\n");
+    stack.write(
+        "project/commands/serial_driver_idle",
+        "#!/bin/sh\necho unsynced | tee -a /one/synced /two/synced $WHITEWATER_NOTES/log\n",
+    );
     let health_check = Some(words("wget -qO- 127.0.0.1/layer"));
     stack.build(
         "store",

@@ -34,6 +34,8 @@ pub(crate) struct Instance {
     hostname: String,
     namespace: Namespace,
     user: User,
+    /// The mount points other than volumes. Those of Whitewater's own folders may lie in a volume, too, such as `/tmp`.
+    pub(super) mount_points: Vec<PathBuf>,
     /// The mount points that hold the node's disk in use, in the order in which they were mounted.
     pub(super) on_disk: Mutex<Vec<PathBuf>>,
 }
@@ -86,6 +88,7 @@ impl Instance {
             hostname,
             namespace: namespace.clone(),
             user,
+            mount_points: sources.keys().map(PathBuf::from).chain(container.mounts.keys().cloned()).collect(),
             on_disk: Mutex::default(),
         };
         instance.write_names(names)?;

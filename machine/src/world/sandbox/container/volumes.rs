@@ -45,14 +45,14 @@ fn in_container(address: IpAddr, work: impl FnOnce(&Instance, &Path) -> io::Resu
 
 impl Instance {
     fn is_mount_point(&self, path: &Path) -> bool {
-        self.container.mounts.contains_key(path) || self.container.volumes.contains_key(path)
+        self.mount_points.iter().any(|point| point == path) || self.container.volumes.contains_key(path)
     }
 
     fn mount_volumes(&self, data: &Path) -> io::Result<()> {
         let volumes = &self.container.volumes;
         let is_in_volume = |path: &Path| path.ancestors().skip(1).any(|above| volumes.contains_key(above));
         let mut sources = BTreeMap::new();
-        for target in self.container.mounts.keys().filter(|target| is_in_volume(target)) {
+        for target in self.mount_points.iter().filter(|target| is_in_volume(target)) {
             sources.insert(target, mounts::open(target)?);
         }
         for (target, name) in volumes {
