@@ -530,10 +530,11 @@ const NAMES_ALLOWED: &[(&str, &str)] = &[
     // A setting, and a field of a request for a vote.
     ("plan/inner/src/planner.rs", "rate"),
     ("checker/src/raft_messages/decode/json/mod.rs", "transfer"),
-    // A key of a system file, a device, and the default nemeses of a test without a workload.
+    // A key of a system file, a device, an option, and the default nemeses of a test without a workload.
     ("harness/systems/src/described/lifecycle.rs", "clients"),
     ("machine/src/world/sandbox/container/root.rs", "full"),
-    ("plan/inner/src/system_defaults.rs", "kill"),
+    ("plan/inner/src/no_effect.rs", "rate"),
+    ("plan/inner/src/system_defaults.rs", "kill partition pause power stop"),
 ];
 
 /// Returns the names of nemeses and of kinds of faults that some code uses: as a text, in a list such as `"kill,pause"`,
