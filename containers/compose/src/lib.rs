@@ -28,7 +28,7 @@ const EXTENSION: &str = "x-whitewater";
 pub struct Translation {
     /// The system file. Its relative paths start at the folder of the Compose file.
     pub text: String,
-    /// What was concluded or ignored, and why.
+    /// The conclusions of the translation and the keys that it ignores, each with its reason.
     pub notes: Vec<String>,
     /// The differences from Compose that may matter to a run.
     pub warnings: Vec<String>,

@@ -182,7 +182,7 @@ pub struct RestartPolicy {
     pub max_attempts: Option<String>,
 }
 
-/// What the top of a file has beside the services.
+/// The top-level keys of a file other than `services`.
 #[derive(Default, Deserialize)]
 #[serde(default)]
 pub struct Definitions {

@@ -9,7 +9,7 @@ use std::{
 pub struct Account {
     pub user: u32,
     pub group: u32,
-    /// What `getgroups` returns: sorted, and with `group`, as in Docker.
+    /// The supplementary groups: sorted, and with `group`, as in Docker.
     pub groups: Vec<u32>,
     pub home: PathBuf,
 }

@@ -140,7 +140,7 @@ impl Cache {
         fs::rename(work, complete)
     }
 
-    /// Removes the work of killed processes. What it cannot remove costs only space.
+    /// Removes the work of killed processes. A folder that cannot be removed costs only space.
     pub(crate) fn remove_leftovers(&self) {
         if !self.is_own() {
             return;

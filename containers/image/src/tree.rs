@@ -48,7 +48,7 @@ fn key(path: &Path) -> Key {
 pub struct Tree {
     root: PathBuf,
     entries: u64,
-    /// What the present layer has written, with all parents. Its whiteouts spare these.
+    /// The paths that the present layer has written, with all parents. Its whiteouts spare these.
     in_layer: BTreeSet<Key>,
     /// They are set last, because each change in a folder changes its time.
     folder_times: BTreeMap<Key, TimeSpec>,

@@ -1,4 +1,4 @@
-//! Lets the programs of an image start as any user, and become another one, whoever runs Whitewater.
+//! Lets the programs of an image start as any user, and become another one, even if Whitewater runs without root.
 //!
 //! [`whitewater_linux::users`] has the rules. They need a tracer: the simulator, the tracer of the node's clock, or else one
 //! for the command alone. Notifications of seccomp would not do, because a signal can interrupt the wait for their answer,

@@ -6,9 +6,9 @@ const PROBE: &str = r#"#!/bin/sh
 echo "arguments $*"
 echo "user $(id -u) in $PWD on $(hostname)"
 echo "variables $A $B $HOME [$SECRET_OF_HOST]"
-chown -R app /work && su app -c 'echo "became $(id -u):$(id -g)"'
+chown -R app /bound && su app -c 'echo "became $(id -u):$(id -g)"'
 echo "volume $(cat /data/seed) $(cat /data/nested)"
-echo changed >/work/file && rm /work/other && echo "bind $(cat /again/file)"
+echo changed >/bound/file && rm /bound/other && echo "bind $(cat /again/file)"
 touch /again/new || echo "read-only"
 echo "replicas $(nslookup -type=a peer | grep -c '^Name:')"
 echo "alias $(wget -qO- http://friend/page)"
@@ -26,7 +26,7 @@ services:
     image: probe
     hostname: box
     environment: { B: "{own}" }
-    volumes: ["./work:/work", "./work:/again:ro", "./nested:/data/nested", "shared:/shared"]
+    volumes: ["./bound:/bound", "./bound:/again:ro", "./nested:/data/nested", "shared:/shared"]
     depends_on: { peer: { condition: service_healthy } }
   peer:
     image: probe
@@ -52,7 +52,7 @@ fn with_idle_driver(compose: &str) -> Stack {
 fn a_probe_sees_the_settings_of_its_image_and_service_and_changes_no_file_of_the_project() {
     let stack = with_idle_driver(PROBED);
     stack.write("files/bin/probe", PROBE);
-    for file in ["files/data/seed", "project/work/file", "project/work/other", "project/nested"] {
+    for file in ["files/data/seed", "project/bound/file", "project/bound/other", "project/nested"] {
         stack.write(file, file);
     }
     let config = Config {
@@ -84,7 +84,7 @@ fn a_probe_sees_the_settings_of_its_image_and_service_and_changes_no_file_of_the
     for mode in MODES {
         stack.test(&format!("--commands commands --nemesis none --time-limit 1s {mode}"), 0);
         assert_eq!(Vec::from_iter(stack.output_of("n1").lines()), expected, "{mode}");
-        for file in ["project/work/file", "project/work/other"] {
+        for file in ["project/bound/file", "project/bound/other"] {
             assert_eq!(stack.read(file), file);
         }
     }

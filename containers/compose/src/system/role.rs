@@ -19,7 +19,7 @@ use std::collections::BTreeMap;
 /// No test has this many nodes.
 const REPLICAS_MAX: u32 = 100;
 
-/// What is known about the stack as a whole.
+/// The facts about the whole stack that each role needs.
 pub struct Context<'a> {
     pub stack: &'a Stack,
     pub addresses: Addresses<'a>,

@@ -1,4 +1,4 @@
-//! What is refused or warned about.
+//! The translation refuses unsupported keys, or warns of them.
 
 use crate::Project;
 

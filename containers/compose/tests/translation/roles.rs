@@ -1,4 +1,4 @@
-//! What a service becomes in the system file.
+//! Each service becomes a role of the system file.
 
 use crate::Project;
 use serde_json::{Value, json};

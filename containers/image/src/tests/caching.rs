@@ -36,10 +36,11 @@ fn a_second_load_waits_for_the_first_and_leaves_its_work() {
 #[test]
 fn the_work_of_a_killed_process_is_removed() {
     let fixture = Fixture::new();
-    let work = format!("cache/images/work/{}", Digest::of(b"").hex());
-    fixture.write(&format!("{work}/root/half"), "");
+    let work = fixture.cache.work_folder().unwrap().join(Digest::of(b"").hex());
+    fixture.write(work.join("partial/file").to_str().unwrap(), "");
+    assert!(work.exists());
     fixture.unpack(&[]).unwrap();
-    assert!(!fixture.path(&work).exists());
+    assert!(!work.exists());
 }
 
 #[test]

@@ -67,6 +67,6 @@ fn accounts_come_from_the_files_of_the_image() {
     assert_eq!(image.account(None, &["staff".into(), "9".into()]).unwrap(), account(70, 71, &[8, 9, 50, 71], "/srv"));
     assert_eq!(image.account(Some("70:staff"), &[]).unwrap(), account(70, 50, &[50], "/srv"));
     assert_eq!(image.account(Some("1234"), &[]).unwrap(), account(1234, 0, &[0], "/"));
-    assert!(matches!(image.account(Some("nobody"), &[]), Err(Error::UnknownUser(_))));
+    assert!(matches!(image.account(Some("absent"), &[]), Err(Error::UnknownUser(_))));
     assert!(matches!(image.account(Some("app:wheel"), &[]), Err(Error::UnknownGroup(_))));
 }

@@ -18,7 +18,7 @@ const QUIET_WITH_PORT: Duration = Duration::from_secs(1);
 const QUIET_WITHOUT_PORT: Duration = Duration::from_secs(3);
 const QUIET_BEFORE_EXPOSED_PORT: Duration = Duration::from_secs(10);
 
-/// What the last samples have shown of a starting node.
+/// The state of a starting node in its last samples.
 #[derive(Default)]
 struct Observed {
     ports: BTreeSet<u16>,
