@@ -19,7 +19,7 @@ mod supervisor;
 
 pub use inside::inside;
 pub use outside::{Simulated, run, run_with_rules};
-pub use record::{Record, first_difference, have_same_history};
+pub use record::{Record, Start, first_difference, have_same_history};
 pub use simulator::START_NS;
 pub use stopped::StoppedNode;
 pub use supervisor::supervise;

@@ -46,6 +46,26 @@ pub struct Record {
     pub(super) keeping: Option<Keeping>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) timeline: Option<Request>,
+    #[doc(hidden)]
+    #[serde(default)]
+    pub start: Start,
+    /// The reason why this run could not save or restore a checkpoint, for the user.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub no_checkpoint: Option<String>,
+}
+
+/// The way in which a simulation has begun.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Start {
+    /// From the beginning, and without checkpoints.
+    #[default]
+    Cold,
+    /// From the beginning, but it may have saved checkpoints. So it needs the same checks as a branch.
+    Saving,
+    /// From a checkpoint at this time since the start of the workload, which has saved so many system calls.
+    Branch { from_ns: u64, calls: u64 },
 }
 
 /// Versions that recorded no architecture had only this one.
@@ -103,6 +123,8 @@ impl Record {
             pack_step,
             keeping: None,
             timeline: None,
+            start: Start::Cold,
+            no_checkpoint: None,
         })
     }
 

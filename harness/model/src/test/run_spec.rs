@@ -18,6 +18,16 @@ pub struct RunSpec {
     /// Set in a replay for `explain`, which needs them even if the run is valid.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub saves_file_operations: bool,
+    /// Allows a simulation to use checkpoints. It is no input of the simulation, and `None` is a cold start.
+    #[serde(skip)]
+    pub branching: Option<Branching>,
+}
+
+/// The wishes of a test that may start from a checkpoint.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Branching {
+    /// The times since the start of the workload at which later tests will probably branch off. 0 is right after the start.
+    pub save_at_ns: Vec<u64>,
 }
 
 impl RunSpec {
