@@ -55,6 +55,7 @@ pub(crate) enum Request {
     Totals { splicer: u16 },
     LastFrames { splicer: u16 },
     ChangeSeed { seed: u64 },
+    UseOneProcessor,
     HoldInNode { pid: u32, sort: Sort, passing: u64 },
     Preempt(PreemptionPlan),
     EndPreemption { number: u64 },
@@ -182,6 +183,12 @@ pub fn open_cues(epoch_ns: u64) -> io::Result<File> {
 #[doc(hidden)]
 pub fn change_seed(seed: u64) -> io::Result<()> {
     Request::ChangeSeed { seed }.send().map(drop)
+}
+
+/// Leaves one processor in the affinity mask of all threads, as taskset(1) can.
+#[doc(hidden)]
+pub fn use_one_processor() -> io::Result<()> {
+    Request::UseOneProcessor.send().map(drop)
 }
 
 /// Returns a counter, as of eventfd(2), of the appends that other processes make to files without a [`Watch`]. It does not

@@ -174,7 +174,14 @@ pub(crate) fn validated(
         host: host(),
         ..draft.base
     };
-    let mut test = RunSpec { base, abilities_to_repeat: Vec::new(), saves_file_operations: false, branching: None };
+    let mut test = RunSpec {
+        base,
+        abilities_to_repeat: Vec::new(),
+        saves_file_operations: false,
+        branch_seed: None,
+        has_one_cpu: false,
+        branching: None,
+    };
     let conventions = system.profile(&test).conventions;
     test.adopt(conventions);
     // The runner refuses a workload that the system lacks.

@@ -78,6 +78,7 @@ impl Kernel {
                 self.show_as(Inode { device, number: inode }, numbers, changed_ns);
             }
             Request::ChangeSeed { seed } => self.change_seed(seed),
+            Request::UseOneProcessor => self.usable_processors = 1,
             Request::EndWatch { watch } => self.change_watch(watch, |disk| disk.has_ended = true)?,
             Request::GrownAt { file, length } => {
                 let file = self.inode_in_memory(file)?;

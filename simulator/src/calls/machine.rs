@@ -4,7 +4,7 @@ use super::error;
 use crate::{
     Clock, MEMORY_BYTES_MAX,
     clock::{MICROSECOND, MILLISECOND, SECOND},
-    kernel::{Kernel, Reply, machine::PROCESSORS},
+    kernel::{Kernel, Reply},
     linux::{Buffers, Plain, Pointer, Tid, field, page_bytes},
 };
 use nix::libc::*;
@@ -92,7 +92,7 @@ impl Kernel {
         if (size as usize) < size_of::<u64>() {
             return error(EINVAL);
         }
-        self.memory.write(mask, &((1 << PROCESSORS) - 1))?;
+        self.memory.write(mask, &((1 << self.usable_processors) - 1))?;
         Ok(size_of::<u64>() as i64)
     }
 

@@ -81,6 +81,8 @@ pub struct Kernel {
     pub processes: BTreeMap<Tid, process::Process>,
     first: Tid,
     first_never_spins: bool,
+    /// The number of processors in the affinity mask of each thread.
+    pub usable_processors: u64,
     pub is_hidden: fn(&[u8]) -> bool,
     pub appended: Appended,
     schedule: schedule::Schedule,
@@ -151,6 +153,7 @@ pub fn run(simulation: &Simulation, used: Option<&mut UsedFiles>, probes: &Probe
         processes: BTreeMap::new(),
         first: 0,
         first_never_spins: simulation.first_never_spins,
+        usable_processors: machine::PROCESSORS,
         is_hidden: simulation.is_hidden.unwrap_or(|_| false),
         appended: Appended::new(simulation.appended),
         schedule: schedule::Schedule::new(simulation.stop_at_ns.unwrap_or(NEVER)),

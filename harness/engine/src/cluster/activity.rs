@@ -40,6 +40,8 @@ pub(crate) struct Activity {
     pub drivers: watch::Sender<(usize, Duration)>,
     /// The seed of [`Test::later_seed`](crate::test::Test::later_seed), once its time has come.
     pub later_seed: OnceLock<u64>,
+    /// The same for [`RunSpec::branch_seed`](crate::test::RunSpec::branch_seed).
+    pub branch_seed: OnceLock<u64>,
     pub extra_operations: Arc<ExtraOperations>,
     pub restarts: Arc<Restarts>,
     /// The client programs that live on after errors, by their slots, from the end of the workload until its retries.

@@ -39,6 +39,9 @@ pub fn inside(
     }
     let job = read_json::<Job>(Path::new(JOB)).inspect(|job| job.marks.clone().install());
     let job = job.and_then(|job| job.open()).map_err(Failure::trouble);
+    if job.as_ref().is_ok_and(|(test, _)| test.has_one_cpu) {
+        simulator::guest::use_one_processor().map_err(Failure::trouble)?;
+    }
     if let Err(Failure { exit, text }) =
         job.and_then(|(test, faults)| run(test, faults, Arc::new(Forwarder { start: Instant::now() })))
     {

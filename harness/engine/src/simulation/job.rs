@@ -48,7 +48,9 @@ impl Job {
         let equipment = &test.equipment | &nemesis::equipment(test);
         let awaits_files = test.awaits_files || faults.iter().any(PlannedFault::awaits_file);
         let (nemesis, time_limit_ms, later_seed) = Default::default();
-        Job::new(&test.with(|base| Test { equipment, awaits_files, nemesis, time_limit_ms, later_seed, ..base }), &[])
+        let mut start = test.with(|base| Test { equipment, awaits_files, nemesis, time_limit_ms, later_seed, ..base });
+        start.branch_seed = None;
+        Job::new(&start, &[])
     }
 
     pub fn open(&self) -> Result<(RunSpec, Vec<PlannedFault>), String> {

@@ -18,6 +18,12 @@ pub struct RunSpec {
     /// Set in a replay for `explain`, which needs them even if the run is valid.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub saves_file_operations: bool,
+    /// A cued trial goes on with this seed from the start of its workload, so that trials with one start differ.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub branch_seed: Option<u64>,
+    /// Whether the programs of a simulation may use only one CPU. Their runtimes then make fewer system calls.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_one_cpu: bool,
     /// Allows a simulation to use checkpoints. It is no input of the simulation, and `None` is a cold start.
     #[serde(skip)]
     pub branching: Option<Branching>,

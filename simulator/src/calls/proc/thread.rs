@@ -6,7 +6,7 @@ use crate::{
         Limits,
         machine::{JIFFY, RESIDENT_KIB, shown_groups},
     },
-    kernel::{Kernel, Kind, machine::PROCESSORS, real_status},
+    kernel::{Kernel, Kind, real_status},
     linux::{Tid, page_bytes},
 };
 use std::{fs, path::Path};
@@ -64,7 +64,12 @@ impl Kernel {
                 };
                 Vec::from_iter(real_status(tid)?.into_iter().enumerate().skip(1).map(show)).join(" ") + "\n"
             }
-            "status" => status(tid, state, self.threads.get(&tid).and_then(|thread| thread.credentials))?,
+            "status" => status(
+                tid,
+                state,
+                self.threads.get(&tid).and_then(|thread| thread.credentials),
+                self.usable_processors,
+            )?,
             "statm" => format!("{0} {0} 0 0 0 {0} 0\n", resident_pages()),
             "limits" => process.map_or_else(Limits::default, |process| process.limits).table(),
             "io" => IO_COUNTERS.map(|name| format!("{name}: 0\n")).concat(),
@@ -93,7 +98,7 @@ fn line_of_ids(name: &str, Ids { real, effective, saved, file_system }: Ids) -> 
     format!("{name}:\t{real}\t{effective}\t{saved}\t{file_system}\n")
 }
 
-fn status(tid: Tid, state: &str, credentials: Option<Credentials>) -> Option<String> {
+fn status(tid: Tid, state: &str, credentials: Option<Credentials>, processors: u64) -> Option<String> {
     let real = fs::read_to_string(format!("/proc/{tid}/status")).ok()?;
     let is_kept = |line: &&str| line.split_once(':').is_some_and(|(name, _)| OF_STATUS.contains(&name));
     let mut text = String::new();
@@ -109,6 +114,7 @@ fn status(tid: Tid, state: &str, credentials: Option<Credentials>) -> Option<Str
     text += &format!("Groups:\t{} \n", groups.join(" "));
     text += &format!("State:\t{state}\nTracerPid:\t0\n");
     text.extend(["VmSize", "VmHWM", "VmRSS"].map(|name| format!("{name}:\t{RESIDENT_KIB} kB\n")));
-    text += &format!("Cpus_allowed:\t{:x}\nCpus_allowed_list:\t0-{}\n", (1 << PROCESSORS) - 1, PROCESSORS - 1);
+    let list = if processors == 1 { "0".to_owned() } else { format!("0-{}", processors - 1) };
+    text += &format!("Cpus_allowed:\t{:x}\nCpus_allowed_list:\t{list}\n", (1 << processors) - 1);
     Some(text)
 }

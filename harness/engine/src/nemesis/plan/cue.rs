@@ -2,7 +2,7 @@
 //! with one seed are the same until their faults first differ, and a fault can hit a moment of an earlier trial exactly.
 
 use super::{PlannedFault, Wait, schedule::ScheduledFault};
-use crate::{cluster::Cluster, test::Test};
+use crate::{cluster::Cluster, seed, test::RunSpec};
 use serde::{Deserialize, Serialize};
 use std::{
     fs::File,
@@ -16,6 +16,8 @@ pub enum Cue {
     Fault(u64, Box<ScheduledFault>),
     /// The simulator goes on with another seed.
     Seed(u64),
+    /// The same at the start of the workload, but faults still begin.
+    BranchSeed(u64),
     End,
 }
 
@@ -37,15 +39,19 @@ impl Cue {
     }
 
     /// Returns the cues of a test for the simulator, and the content of their file.
-    pub fn all(test: &Test, plan: &[PlannedFault]) -> io::Result<(Vec<simulator::Cue>, Vec<u8>)> {
+    pub fn all(test: &RunSpec, plan: &[PlannedFault]) -> io::Result<(Vec<simulator::Cue>, Vec<u8>)> {
         let faults = plan.iter().map(|fault| Cue::Fault(fault.id, Box::new(ScheduledFault::of(fault))));
-        let mut all = Vec::from_iter(Cue::times(plan).into_iter().zip(faults));
+        // A replay with another seed has to differ after its start, too.
+        let branch_seed = test.branch_seed.map(|branch| seed::derive(test.seed, &format!("branch/{branch}")));
+        let mut all = Vec::from_iter(branch_seed.map(|seed| (0, Cue::BranchSeed(seed))));
+        all.extend(Cue::times(plan).into_iter().zip(faults));
         all.extend(test.later_seed.map(|(time, seed)| (time, Cue::Seed(seed))));
         all.push((test.time_limit_ms * 1_000_000, Cue::End));
         all.sort_by_key(|(time, _)| *time);
         let (mut cues, mut file) = (Vec::new(), Vec::new());
         for (time, cue) in all {
-            let (text, seed) = (serde_json::to_vec(&cue)?, if let Cue::Seed(seed) = cue { Some(seed) } else { None });
+            let text = serde_json::to_vec(&cue)?;
+            let seed = if let Cue::Seed(seed) | Cue::BranchSeed(seed) = cue { Some(seed) } else { None };
             file.extend(text.len().to_le_bytes().into_iter().chain(text));
             cues.push(simulator::Cue { time: time.cast_signed(), seed });
         }
@@ -66,6 +72,7 @@ impl Cue {
             match serde_json::from_slice(&text)? {
                 Cue::Fault(id, fault) => each(fault.unchecked(cluster.test(), id + 1).map_err(io::Error::other)?),
                 Cue::Seed(seed) => _ = cluster.activity.later_seed.set(seed),
+                Cue::BranchSeed(seed) => _ = cluster.activity.branch_seed.set(seed),
                 Cue::End => return Ok(()),
             }
         }

@@ -285,8 +285,9 @@ impl<'a> CommandRunner<'a> {
 
     /// Returns the commands of these kinds that a run has at its end.
     fn endings(&self, kinds: &[CommandKind]) -> Vec<&'a str> {
+        let seed = self.cluster.activity.branch_seed.get().copied().unwrap_or(self.cluster.test().seed);
         match self.rules.endings {
-            Endings::One => Vec::from_iter(self.commands.one_of(kinds, self.cluster.test().seed)),
+            Endings::One => Vec::from_iter(self.commands.one_of(kinds, seed)),
             Endings::All => kinds.iter().flat_map(|kind| self.commands.of(&[*kind])).collect(),
         }
     }

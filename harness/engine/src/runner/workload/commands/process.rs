@@ -118,7 +118,8 @@ impl CommandRunner<'_> {
         command.env("WHITEWATER_FIRST", if self.unfinished_first().is_some() { "unfinished" } else { "done" });
         let junit = output.with_extension("xml");
         command.env("WHITEWATER_JUNIT", &junit);
-        let seed = cluster.activity.later_seed.get().copied().unwrap_or(cluster.test().seed);
+        let cued_seed = cluster.activity.later_seed.get().or(cluster.activity.branch_seed.get());
+        let seed = cued_seed.copied().unwrap_or(cluster.test().seed);
         // Shells compute with signed numbers.
         command.env("WHITEWATER_SEED", (seed::derive(seed, &format!("command/{number}")) >> 1).to_string());
         let source = match is_on_node {
