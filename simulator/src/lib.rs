@@ -15,6 +15,8 @@
 
 #![cfg_attr(not(any(target_arch = "x86_64", target_arch = "aarch64")), allow(dead_code))]
 
+#[doc(hidden)]
+pub mod branch;
 #[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
 mod calls;
 mod change;

@@ -48,7 +48,7 @@ pub struct Sent {
 }
 
 /// The first, fourth, sixteenth and so on of each kind of message.
-#[derive(Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Sample {
     pub sent: Vec<Sent>,
     pub is_full: bool,

@@ -129,7 +129,7 @@ pub struct Probed {
 
 /// The appends to [a log](crate::guest::keep_as_log) by other processes than the first one.
 #[doc(hidden)]
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Growth {
     pub path: PathBuf,
     /// The length after each append, and its time on a right monotonic clock in ns.

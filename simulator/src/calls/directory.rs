@@ -6,7 +6,7 @@
 use super::error;
 use crate::{
     digest,
-    kernel::{Descriptor, Inode, Kernel, Reply, Stop, real_status},
+    kernel::{Descriptor, Inode, Kernel, Reply, Stop},
     linux::{Pointer, Tid},
     net::HostId,
 };
@@ -45,7 +45,7 @@ impl Kernel {
         let (file, _) = self.find(descriptor)?;
         let proc = self.inodes.proc;
         let container = self.process().container;
-        let mut directory = &self.file(file).duplicate;
+        let mut directory = &*self.file(file).duplicate;
         let status = directory.metadata()?;
         // The real kernel gives the errors for other files and for deleted directories.
         if !status.is_dir() || status.nlink() == 0 {
@@ -58,6 +58,7 @@ impl Kernel {
                     let all = entries_from(directory, 0)?;
                     self.proc_entries_from(all, start, container)
                 }
+                None if status.ino() == ROOT_INODE_OF_PROC => return self.list_without_templates(buffer),
                 // `/proc` is sorted by number.
                 _ => return Err(Stop::Pass),
             }
@@ -82,9 +83,7 @@ impl Kernel {
         if bytes.is_empty() && !entries.is_empty() {
             return error(EINVAL);
         }
-        (&self.file(file).duplicate)
-            .seek(SeekFrom::Start(next))
-            .map_err(|_| Stop::Unsupported("on this file system"))?;
+        self.file(file).duplicate.seek(SeekFrom::Start(next)).map_err(|_| Stop::Unsupported("on this file system"))?;
         self.memory.write_array(buffer, &bytes)?;
         Ok(bytes.len() as i64)
     }
@@ -118,8 +117,7 @@ impl Kernel {
             return process.container;
         }
         // Only the real kernel knows a zombie.
-        let parent: Tid = real_status(pid)?[4].parse().ok()?;
-        self.processes.get(&parent)?.container
+        self.processes.get(&self.parent_of(pid)?)?.container
     }
 }
 

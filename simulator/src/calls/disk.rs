@@ -14,10 +14,10 @@ use nix::{errno::Errno, libc::*};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The watched file systems, by their device.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Disks(pub(super) BTreeMap<u64, Disk>);
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Disk {
     pub watch: FileId,
     /// The reports that the watcher has not read, each after its length.

@@ -15,7 +15,7 @@ struct Key {
     descriptor: Descriptor,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Epoll {
     interests: BTreeMap<Key, Interest>,
     /// The interests that may have events. Each is in `interests`.

@@ -9,6 +9,7 @@ use crate::{
 use nix::libc::*;
 use std::cell::OnceCell;
 
+#[derive(Clone)]
 pub struct Waiter {
     tid: Tid,
     word: Word,
@@ -20,6 +21,7 @@ pub struct Waiter {
 /// Memory is shared in whole pages.
 const ALL_BITS: u32 = FUTEX_BITSET_MATCH_ANY as u32;
 
+#[derive(Clone)]
 struct Word {
     pid: Tid,
     pointer: Pointer<u32>,

@@ -6,7 +6,7 @@ use super::sync::Scope;
 use crate::{
     Change,
     clock::SECOND,
-    kernel::{Alarm, Descriptor, Inode, Kernel, Kind, Reply, Stop},
+    kernel::{Alarm, Descriptor, Handle, Inode, Kernel, Kind, Reply, Stop},
     linux::{
         Pointer, Tid, descriptor,
         maps::{Backing, Maps, Region},
@@ -61,11 +61,24 @@ pub fn maps(pid: Tid) -> Vec<Map> {
     Maps::of(pid).regions().filter(|region| region.rights.ends_with('s')).map(describe).collect()
 }
 
+#[derive(Clone)]
 pub struct MappedFile {
     /// Has its own position, and no locks.
-    file: File,
+    file: Handle,
     /// The pages as the watcher knows them, by their offset, once a map is writable. Missing ones have zeros.
     known: Option<BTreeMap<u64, Vec<u8>>>,
+}
+
+impl super::Disks {
+    pub fn handles(&mut self) -> impl Iterator<Item = &mut Handle> {
+        self.0.values_mut().flat_map(|disk| disk.mapped.values_mut()).map(|mapped| &mut mapped.file)
+    }
+
+    /// Returns the size of the copies of all mapped files.
+    pub fn copied_bytes(&self) -> u64 {
+        let copies = self.0.values().flat_map(|disk| disk.mapped.values()).flat_map(|mapped| &mapped.known);
+        copies.map(|pages| pages.len() as u64 * page_bytes()).sum()
+    }
 }
 
 impl MappedFile {
@@ -109,7 +122,7 @@ impl MappedFile {
         let mut writes = Vec::new();
         let mut block = vec![0; 32 * page_bytes];
         let mut next = range.start as i64;
-        while let Ok(start) = lseek(&self.file, next, Whence::SeekData)
+        while let Ok(start) = lseek(&*self.file, next, Whence::SeekData)
             && range.contains(&(start as u64))
             && let Ok(count @ 1..) = self.file.read_at(&mut block, start as u64)
         {
@@ -163,7 +176,7 @@ impl Kernel {
         if !disk.mapped.contains_key(&number) {
             disk.newly_mapped_bytes += file.metadata()?.len().max(FILE_BYTES_MIN);
         }
-        let mapped = disk.mapped.entry(number).or_insert(MappedFile { file, known: None });
+        let mapped = disk.mapped.entry(number).or_insert(MappedFile { file: Handle::Open(file), known: None });
         if rights.contains(ProtFlags::PROT_WRITE) {
             mapped.make_writable();
         }

@@ -78,7 +78,7 @@ impl Kernel {
 
     pub(super) fn look_up_descriptor(&mut self, descriptor: Descriptor) -> Reply<Found> {
         let (file, _) = self.find(descriptor)?;
-        Ok(Found::new(fstat(&self.file(file).duplicate)?))
+        Ok(Found::new(fstat(&*self.file(file).duplicate)?))
     }
 
     /// Returns the device of the directory that has the last name of a path, and that name.

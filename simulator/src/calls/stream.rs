@@ -161,8 +161,7 @@ impl Kernel {
                 return Ok(COUNT_BYTES as i64);
             }
             Kind::Device(host) => self.network().inject(host, bytes),
-            // The run must not depend on its reader.
-            Kind::Output => drop(file.duplicate.write_all(bytes)),
+            Kind::Output => self.print(id, bytes),
             _ => return self.without_waiting(id, |kernel| Ok(kernel.file(id).duplicate.write(bytes)? as i64)),
         }
         Ok(bytes.len() as i64)

@@ -22,6 +22,7 @@ use std::ops::Range;
 const SYNC_TIME: Range<i64> = 100 * MICROSECOND..1000 * MICROSECOND;
 
 /// The data that a sync stores.
+#[derive(Clone)]
 pub struct Scope {
     pub device: u64,
     /// `None` stands for all files of the device.
@@ -42,6 +43,7 @@ impl Scope {
 }
 
 /// A sync whose time has not passed.
+#[derive(Clone)]
 pub struct PendingSync {
     scope: Scope,
     asker: Asker,

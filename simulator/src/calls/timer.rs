@@ -23,7 +23,7 @@ pub enum TimerId {
     Posix(Tid, i32),
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Timers(BTreeMap<TimerId, Timer>);
 
 #[derive(Clone, Copy, Default)]
@@ -133,6 +133,7 @@ impl Kernel {
     ) -> Reply {
         self.perform()?;
         let number = self.memory.read(result)?;
+        self.process().next_timer = number.saturating_add(1);
         let signal = match self.memory.read_optional(event)? {
             None => Some(Signal { number: SIGALRM, value: number.into(), thread: None }),
             Some(event) => (event.sigev_notify != SIGEV_NONE).then(|| Signal {

@@ -24,7 +24,7 @@ pub struct Totals {
     pub bytes: u64,
 }
 
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 pub struct Frame {
     pub payload_bytes: usize,
     /// The first bytes of the payload.

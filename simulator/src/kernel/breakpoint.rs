@@ -19,31 +19,35 @@ use nix::libc::SIGTRAP;
 use rustc_hash::FxHashSet;
 use std::{
     cell::OnceCell,
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     fs::{self, File},
     io::{self, Read},
     mem,
     os::unix::fs::FileExt,
     path::{Path, PathBuf},
-    time::Instant,
+    rc::Rc,
+    time::{Duration, Instant},
 };
 
 /// So many aligned bytes are compared with the file before a single breakpoint is set.
 const COMPARED_BYTES: u64 = 16;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Breakpoints {
     pub probes: Probes,
+    /// Whether the filter of the programs stops the calls that breakpoints have to follow.
+    pub are_possible: bool,
     pub so_far: Observations,
     /// The files by their position in the stacks; `None` for one that cannot be read.
     files: BTreeMap<usize, Option<OwnFile>>,
 }
 
 /// A program or a library with code of the system.
+#[derive(Clone)]
 pub struct OwnFile {
     pub name: String,
-    pub bytes: Vec<u8>,
-    pub functions: Functions,
+    pub bytes: Rc<Vec<u8>>,
+    pub functions: Rc<Functions>,
     /// The offsets that have had a breakpoint. A trap at any other one belongs to the program.
     used: FxHashSet<u64>,
     hints: OnceCell<Vec<u64>>,
@@ -75,7 +79,7 @@ pub struct ProcessCode {
 
 impl Breakpoints {
     pub fn new(probes: &Probes) -> Breakpoints {
-        Breakpoints { probes: probes.clone(), ..Breakpoints::default() }
+        Breakpoints { probes: probes.clone(), are_possible: probes.need_breakpoints(), ..Breakpoints::default() }
     }
 
     pub fn file(&self, position: usize) -> &OwnFile {
@@ -115,6 +119,12 @@ impl Kernel {
         self.await_trail();
     }
 
+    /// Replaces [`Probes::coverage`] for a branch, which pays only for its own breakpoints.
+    pub(super) fn change_coverage(&mut self, coverage: Option<BTreeMap<u64, BTreeSet<u64>>>) {
+        self.breakpoints.so_far.coverage_cost = Duration::ZERO;
+        self.breakpoints.probes.coverage = coverage;
+    }
+
     /// Reads which files with own code the current process has mapped.
     pub(super) fn find_texts(&mut self) -> Vec<Text> {
         let mut texts = Vec::new();
@@ -149,7 +159,13 @@ impl Kernel {
         }
         let functions = (reader.functions)(&bytes)?;
         let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
-        Ok(OwnFile { name, bytes, functions, used: FxHashSet::default(), hints: OnceCell::new() })
+        Ok(OwnFile {
+            name,
+            bytes: bytes.into(),
+            functions: functions.into(),
+            used: FxHashSet::default(),
+            hints: OnceCell::new(),
+        })
     }
 
     fn note_unreadable(&mut self, file: usize, reason: String) {

@@ -3,7 +3,7 @@
 //! Each descriptor exists in the real kernel, which gives it its number, its flags and its options. For some kinds, that
 //! file is only a placeholder, and the simulator has the data.
 
-use super::{Inode, Kernel, Reply};
+use super::{Handle, Inode, Kernel, Reply};
 use crate::{
     calls::{Epoll, TimerId},
     linux::{Tid, descriptor},
@@ -18,7 +18,8 @@ use rustc_hash::FxHashMap;
 use std::{
     collections::BTreeMap,
     fs::File,
-    io, mem,
+    io::{self, Write},
+    mem,
     ops::RangeInclusive,
     os::{fd::AsRawFd, unix::fs::MetadataExt},
     path::PathBuf,
@@ -43,9 +44,11 @@ impl From<Descriptor> for i64 {
     }
 }
 
+/// The first file that a simulation adopts.
+const STANDARD_OUTPUT: FileId = 1;
 const SPARE_DESCRIPTORS: u64 = 8;
 /// The major number of devices such as `/dev/null`, and the minor numbers of `/dev/random` and `/dev/urandom`.
-const MEMORY_DEVICES: u32 = 1;
+pub(super) const MEMORY_DEVICES: u32 = 1;
 const RANDOM: u32 = 8;
 const URANDOM: u32 = 9;
 
@@ -75,10 +78,11 @@ pub enum Kind {
     Watch(u64),
 }
 
+#[derive(Clone)]
 pub struct OpenFile {
     pub kind: Kind,
     /// The simulator's duplicate of the descriptor.
-    pub duplicate: File,
+    pub duplicate: Handle,
     /// The value of a counter, or the expirations of a timer.
     pub count: u64,
     pub epoll: Epoll,
@@ -110,7 +114,7 @@ pub fn with_normal_events(events: i16) -> i16 {
     events | readable | writable
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Files {
     open: FxHashMap<FileId, OpenFile>,
     opened: FileId,
@@ -125,6 +129,10 @@ pub struct Files {
 }
 
 impl Files {
+    pub(super) fn handles(&mut self) -> impl Iterator<Item = &mut Handle> {
+        self.open.values_mut().map(|file| &mut file.duplicate)
+    }
+
     pub fn is_open(&self, id: FileId) -> bool {
         self.open.contains_key(&id)
     }
@@ -157,6 +165,15 @@ impl Kernel {
         Ok((id, kind))
     }
 
+    /// Writes to the standard output or error of the simulation.
+    pub fn print(&mut self, id: FileId, bytes: &[u8]) {
+        // The run must not depend on its reader.
+        let _no_reader = self.file(id).duplicate.write_all(bytes);
+        if let Some(printed) = self.printed.as_mut().filter(|_| id == STANDARD_OUTPUT) {
+            printed.extend(bytes);
+        }
+    }
+
     /// Finds the file of a call that may wait.
     pub fn hold(&mut self, descriptor: Descriptor) -> Reply<(FileId, Kind)> {
         if let Some(id) = self.call.file {
@@ -178,7 +195,7 @@ impl Kernel {
         self.keep_spare_descriptors(&duplicate);
         let file = OpenFile {
             kind,
-            duplicate,
+            duplicate: Handle::Open(duplicate),
             count: 0,
             epoll: Epoll::default(),
             may_send_sigio: false,

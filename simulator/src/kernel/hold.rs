@@ -10,6 +10,7 @@ use crate::{
 };
 use std::{fs, net::SocketAddr};
 
+#[derive(Clone)]
 pub struct Hold {
     scope: Scope,
     sort: Sort,
@@ -18,6 +19,7 @@ pub struct Hold {
     catch: Option<Catch>,
 }
 
+#[derive(Clone)]
 struct Catch {
     held: Held,
     /// The true time at which the hold began, in ns.
@@ -26,7 +28,7 @@ struct Catch {
     words: String,
 }
 
-#[derive(PartialEq)]
+#[derive(Clone, PartialEq)]
 enum Held {
     Thread(Tid),
     Packets([SocketAddr; 2]),

@@ -87,7 +87,7 @@ struct Unwatched {
 }
 
 /// The inode numbers that programs see in a private folder, or on a file system that continues an earlier one.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Renumbering {
     /// By their real numbers.
     of_copies: FxHashMap<u64, u64>,
@@ -95,6 +95,7 @@ struct Renumbering {
     offset: u64,
 }
 
+#[derive(Clone)]
 pub struct Inodes {
     /// The real time of the start. Files that were changed before belong to the machine.
     start: RealTime,

@@ -35,9 +35,8 @@ pub const PROCESSORS: u64 = 2;
 /// The file with the memory that all processes share with the simulator. The path has less than 16 bytes.
 pub const SHARED_MEMORY: &str = "/sys/.clock";
 
-/// Returns in the first process of new namespaces, with the claim to the processor on which it stays.
-pub(super) fn enter(simulation: &Simulation) -> io::Result<Option<UnixDatagram>> {
-    let claim = claim_processor()?;
+/// Returns in the first process of new namespaces.
+pub(super) fn enter(simulation: &Simulation) -> io::Result<()> {
     let names = CloneFlags::CLONE_NEWPID | CloneFlags::CLONE_NEWNS | CloneFlags::CLONE_NEWUTS;
     unshare(names | CloneFlags::CLONE_NEWNET | CloneFlags::CLONE_NEWIPC)
         .map_err(Refusal::to("create namespaces with `unshare`"))?;
@@ -50,8 +49,7 @@ pub(super) fn enter(simulation: &Simulation) -> io::Result<Option<UnixDatagram>>
         .and_then(|(_, most)| setrlimit(Resource::RLIMIT_NOFILE, most, most))
         .map_err(Refusal::to(Refusal::SET_LIMITS))?;
     mount_folders(simulation)?;
-    try_access()?;
-    Ok(claim)
+    try_access()
 }
 
 /// Tries the calls that reach into a traced process on this one, so that a refusal is named before a program depends on it.
@@ -68,20 +66,36 @@ fn try_access() -> io::Result<()> {
     written.map_err(Refusal::to("write memory with `process_vm_writev`"))
 }
 
-/// Binds this process and its children to one processor, because a call is then much faster. Simulations that run at the
-/// same time take different ones: each claims its own with the name of a socket.
-fn claim_processor() -> io::Result<Option<UnixDatagram>> {
-    let (allowed, present) = (sched_getaffinity(Pid::from_raw(0))?, sched_getcpu()?);
-    let processors = (present..CpuSet::count()).chain(0..present).filter(|number| allowed.is_set(*number) == Ok(true));
-    let claim =
-        (0..64).flat_map(|round| processors.clone().map(move |number| (round, number))).find_map(|(round, number)| {
-            let name = SocketAddr::from_abstract_name(format!("whitewater/processor/{number}/{round}")).ok()?;
-            Some((number, UnixDatagram::bind_addr(&name).ok()?))
-        });
+/// The claim to a CPU. A call is much faster if a simulation stays on one, and simulations that run at the same time should
+/// take different ones. Each claims its own with the name of a socket.
+pub struct Processor {
+    pub number: usize,
+    _name: Option<UnixDatagram>,
+}
+
+impl Processor {
+    /// # Errors
+    /// If the kernel does not tell the CPUs of this thread.
+    pub fn claim() -> io::Result<Processor> {
+        let (allowed, present) = (sched_getaffinity(Pid::from_raw(0))?, sched_getcpu()?);
+        let all = (present..CpuSet::count()).chain(0..present).filter(|number| allowed.is_set(*number) == Ok(true));
+        for round in 0..64 {
+            for number in all.clone() {
+                let name = SocketAddr::from_abstract_name(format!("whitewater/processor/{number}/{round}"))?;
+                if let Ok(socket) = UnixDatagram::bind_addr(&name) {
+                    return Ok(Processor { number, _name: Some(socket) });
+                }
+            }
+        }
+        Ok(Processor { number: present, _name: None })
+    }
+}
+
+/// Binds a process, or this one with 0, and its later children to a CPU.
+pub(super) fn bind(pid: i32, processor: usize) -> io::Result<()> {
     let mut chosen = CpuSet::new();
-    chosen.set(claim.as_ref().map_or(present, |(number, _)| *number))?;
-    sched_setaffinity(Pid::from_raw(0), &chosen).map_err(Refusal::to("choose a CPU with `sched_setaffinity`"))?;
-    Ok(claim.map(|(_, socket)| socket))
+    chosen.set(processor)?;
+    sched_setaffinity(Pid::from_raw(pid), &chosen).map_err(Refusal::to("choose a CPU with `sched_setaffinity`"))
 }
 
 fn mount_folders(simulation: &Simulation) -> io::Result<()> {

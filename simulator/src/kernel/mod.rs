@@ -2,11 +2,13 @@
 
 mod breakpoint;
 mod call;
+pub mod checkpoint;
 mod crash;
 mod cue;
 mod deadlock;
 mod debugger;
 mod file;
+mod handle;
 mod hold;
 mod inode;
 mod inspector;
@@ -39,6 +41,7 @@ mod turn;
 
 pub use call::{Call, Progress, Question};
 pub use file::{Descriptor, FileId, Kind, with_normal_events};
+pub use handle::Handle;
 pub use inode::{BLOCK_BYTES, Inode};
 pub use process::{Missed, real_status};
 pub use schedule::{Alarm, AlarmKey};
@@ -61,6 +64,7 @@ use std::{
     fs::File,
     io::{self, BufWriter},
     process::Command,
+    rc::Rc,
     time::Duration,
 };
 
@@ -121,6 +125,10 @@ pub struct Kernel {
     pub used: Option<UsedFiles>,
     log: Option<BufWriter<File>>,
     timeline: Option<timeline::Timeline>,
+    /// `None` in a run without checkpoints.
+    family: Option<checkpoint::Family>,
+    /// The standard output so far, in a run with checkpoints.
+    printed: Option<Vec<u8>>,
     vdso: Vdso,
     emulator: cpu::Emulator,
     patches: patch::Patches,
@@ -129,74 +137,27 @@ pub struct Kernel {
     end: Option<End>,
 }
 
+#[derive(Clone)]
 pub struct Host {
     pub clocks: Clocks,
     /// The text of `/proc/sys/kernel/random/boot_id`.
     pub boot_id: String,
     /// The inode of its network namespace. While the file is open, no other namespace gets this number.
-    namespace: (u64, File),
+    namespace: (u64, Rc<File>),
 }
 
 pub fn run(simulation: &Simulation, used: Option<&mut UsedFiles>, probes: &Probes) -> io::Result<Probed> {
     linux::process::ensure_single_thread()?;
     let log = simulation.log.as_ref().map(File::create).transpose()?.map(BufWriter::new);
     let timeline = probes.timeline.as_ref().map(timeline::Timeline::create).transpose()?;
-    let _processor = machine::enter(simulation)?;
-    let mut rng = Xoshiro256PlusPlus::seed_from_u64(simulation.seed);
-    let mut kernel = Kernel {
-        now: START_NS,
-        right_clocks: Clocks::starting_at(simulation.start_s.unwrap_or(DEFAULT_START_S)),
-        current: 0,
-        call: Call::default(),
-        memory: Memory(0),
-        threads: FxHashMap::default(),
-        processes: BTreeMap::new(),
-        first: 0,
-        first_never_spins: simulation.first_never_spins,
-        usable_processors: machine::PROCESSORS,
-        is_hidden: simulation.is_hidden.unwrap_or(|_| false),
-        appended: Appended::new(simulation.appended),
-        schedule: schedule::Schedule::new(simulation.stop_at_ns.unwrap_or(NEVER)),
-        cues: cue::Cues::new(&simulation.cues),
-        holds: BTreeMap::new(),
-        spared_hosts: BTreeSet::new(),
-        messages: Default::default(),
-        crashes: crash::Crashes::default(),
-        breakpoints: breakpoint::Breakpoints::new(probes),
-        preemptions: preemption::Preemptions::default(),
-        trails: trail::Trails::default(),
-        debugger: debugger::Debugger::default(),
-        files: file::Files::default(),
-        inodes: inode::Inodes::new()?,
-        mounted: simulation.mounts.iter().flat_map(|(_, path)| path.metadata()).map(|it| Inode::from(&it)).collect(),
-        waiters: Vec::new(),
-        timers: Timers::default(),
-        disks: Disks::default(),
-        storage: storage::Storage::new(),
-        aio: calls::Aio::default(),
-        rings: calls::Rings::default(),
-        signal_io: calls::SignalIo::default(),
-        hosts: Vec::new(),
-        network: Network::new(Xoshiro256PlusPlus::seed_from_u64(rng.random())),
-        entropy: Xoshiro256PlusPlus::seed_from_u64(rng.random()),
-        rng,
-        recorder: Recorder::new(),
-        missing_for: BTreeMap::new(),
-        used: used.is_some().then(UsedFiles::default),
-        log,
-        timeline,
-        vdso: Vdso::create(machine::SHARED_MEMORY)?,
-        emulator: cpu::Emulator::default(),
-        patches: patch::Patches::default(),
-        unwinder: stack::Unwinder::default(),
-        ticks: 0,
-        end: None,
-    };
+    let processor = machine::Processor::claim()?;
+    machine::bind(0, processor.number)?;
+    machine::enter(simulation)?;
+    let used_files = used.is_some().then(UsedFiles::default);
+    let mut kernel = Kernel { used: used_files, log, timeline, ..Kernel::new(simulation, probes)? };
     kernel.network.captured = probes.timeline.as_ref().is_some_and(|it| it.has_packets).then(Vec::new);
     kernel.start(simulation)?;
-    linux::process::tick(TICK);
-    let end = kernel.simulate();
-    linux::process::tick(Duration::ZERO);
+    let end = kernel.simulate().expect("only a tree asks for breaks");
     cpu::share_traps(false);
     if end == End::Stopped {
         kernel.detach_all()
@@ -206,31 +167,97 @@ pub fn run(simulation: &Simulation, used: Option<&mut UsedFiles>, probes: &Probe
     if let Some(used) = used {
         *used = kernel.used.take().unwrap_or_default();
     }
-    kernel.missing_for.retain(|_, processes| processes.is_empty());
-    kernel.recorder.so_far.unneeded_files = kernel.missing_for.into_keys().collect();
-    kernel.timeline.map(|timeline| timeline.finish(&mut kernel.network)).transpose()?;
-    Ok(Probed {
-        logs: kernel.appended.into_logs(),
-        outcome: Outcome { end, fingerprint: kernel.recorder.fingerprint() },
-        stacks: kernel.unwinder.so_far,
-        observations: Observations {
-            pauses: kernel.trails.into_pauses(),
-            start_percent: (100 * kernel.cues.calls_before / kernel.recorder.so_far.calls.max(1)) as u32,
-            ..kernel.breakpoints.so_far
-        },
-    })
+    kernel.timeline.take().map(|timeline| timeline.finish(&mut kernel.network)).transpose()?;
+    Ok(kernel.conclude(end))
 }
 
 impl Kernel {
-    fn start(&mut self, simulation: &Simulation) -> io::Result<()> {
+    fn new(simulation: &Simulation, probes: &Probes) -> io::Result<Kernel> {
+        let mut rng = Xoshiro256PlusPlus::seed_from_u64(simulation.seed);
+        let kernel = Kernel {
+            now: START_NS,
+            right_clocks: Clocks::starting_at(simulation.start_s.unwrap_or(DEFAULT_START_S)),
+            current: 0,
+            call: Call::default(),
+            memory: Memory(0),
+            threads: FxHashMap::default(),
+            processes: BTreeMap::new(),
+            first: 0,
+            first_never_spins: simulation.first_never_spins,
+            is_hidden: simulation.is_hidden.unwrap_or(|_| false),
+            appended: Appended::new(simulation.appended),
+            schedule: schedule::Schedule::new(simulation.stop_at_ns.unwrap_or(NEVER)),
+            cues: cue::Cues::new(&simulation.cues),
+            holds: BTreeMap::new(),
+            spared_hosts: BTreeSet::new(),
+            messages: Default::default(),
+            crashes: crash::Crashes::default(),
+            breakpoints: breakpoint::Breakpoints::new(probes),
+            preemptions: preemption::Preemptions::default(),
+            trails: trail::Trails::default(),
+            debugger: debugger::Debugger::default(),
+            files: file::Files::default(),
+            inodes: inode::Inodes::new()?,
+            mounted: simulation
+                .mounts
+                .iter()
+                .flat_map(|(_, path)| path.metadata())
+                .map(|it| Inode::from(&it))
+                .collect(),
+            waiters: Vec::new(),
+            timers: Timers::default(),
+            disks: Disks::default(),
+            storage: storage::Storage::new(),
+            aio: calls::Aio::default(),
+            rings: calls::Rings::default(),
+            signal_io: calls::SignalIo::default(),
+            hosts: Vec::new(),
+            network: Network::new(Xoshiro256PlusPlus::seed_from_u64(rng.random())),
+            entropy: Xoshiro256PlusPlus::seed_from_u64(rng.random()),
+            rng,
+            recorder: Recorder::new(),
+            missing_for: BTreeMap::new(),
+            used: None,
+            log: None,
+            timeline: None,
+            family: None,
+            printed: None,
+            vdso: Vdso::create(machine::SHARED_MEMORY)?,
+            emulator: cpu::Emulator::default(),
+            patches: patch::Patches::default(),
+            unwinder: stack::Unwinder::default(),
+            usable_processors: machine::PROCESSORS,
+            ticks: 0,
+            end: None,
+        };
         // Files from before the kernel was created would count as inputs, and show their real times.
         sysfs::create()?;
+        Ok(kernel)
+    }
+
+    fn conclude(mut self, end: End) -> Probed {
+        self.missing_for.retain(|_, processes| processes.is_empty());
+        self.recorder.so_far.unneeded_files = self.missing_for.into_keys().collect();
+        Probed {
+            logs: self.appended.into_logs(),
+            outcome: Outcome { end, fingerprint: self.recorder.fingerprint() },
+            stacks: self.unwinder.so_far,
+            observations: Observations {
+                pauses: self.trails.into_pauses(),
+                start_percent: (100 * self.cues.calls_before / self.recorder.so_far.calls.max(1)) as u32,
+                ..self.breakpoints.so_far
+            },
+        }
+    }
+
+    fn start(&mut self, simulation: &Simulation) -> io::Result<()> {
         let (program, arguments) = simulation.command.split_first().ok_or(io::ErrorKind::InvalidInput)?;
         let mut command = Command::new(program);
         command.args(arguments).env_clear().envs(&simulation.environment).current_dir(&simulation.folder);
         // Hides rdrand and rdseed from OpenSSL, also where the simulator cannot answer `cpuid`.
         command.env("OPENSSL_ia32cap", "~0x4000000000000000:~0x40000").stdin(std::process::Stdio::null());
-        let tracee = linux::process::start(&mut command, &calls::unseen(self.breakpoints.probes.need_breakpoints()))?;
+        let unseen = calls::unseen(self.breakpoints.are_possible);
+        let tracee = linux::process::start(&mut command, &unseen, self.family.is_none())?;
         calls::Limits::default().enforce_all(tracee.tid).map_err(Refusal::to(Refusal::SET_LIMITS))?;
         let refused = Refusal::to("start a program with `setsid`, `close_range`, `prctl`, `seccomp` and `execve`");
         loop {

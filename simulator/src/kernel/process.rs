@@ -1,8 +1,8 @@
 //! The beginning and the end of processes and threads.
 
 use super::{
-    FileId, Host, Kernel, breakpoint::ProcessCode, inspector::Inspection, layout::Layout, machine::SHARED_MEMORY,
-    preemption::Preempted, sleep::IdleSleeps, stack::Code, turn::CALL_TIME,
+    FileId, Handle, Host, Kernel, breakpoint::ProcessCode, inspector::Inspection, layout::Layout,
+    machine::SHARED_MEMORY, preemption::Preempted, sleep::IdleSleeps, stack::Code, turn::CALL_TIME,
 };
 use crate::{
     End,
@@ -21,8 +21,9 @@ const LAST_STEPS: i64 = 30 * CALL_TIME;
 /// A program that waits for longer after an error has gone on without what it missed, in ns.
 const LAST_WAIT: i64 = 20_000_000;
 
+#[derive(Clone)]
 pub struct Process {
-    pub handle: File,
+    pub handle: Handle,
     /// The first thread comes first.
     pub threads: Vec<Tid>,
     /// The descriptors that the simulator has met so far.
@@ -47,6 +48,10 @@ pub struct Process {
     pub(super) idle_sleeps: IdleSleeps,
     /// Whether its program has Go's runtime.
     pub(super) is_go: bool,
+    /// Whether it shares its memory or its working directory with the process that has started it.
+    pub(super) shares_with_parent: bool,
+    /// The number that the real kernel gives its next POSIX timer.
+    pub next_timer: i32,
     pub limits: Limits,
     pub layout: Layout,
     /// Whether it may be in another user namespace than the simulator, and so see other owners of files.
@@ -63,6 +68,7 @@ pub struct Process {
 }
 
 /// The last file or call of the machine that a process has missed.
+#[derive(Clone)]
 pub struct Missed {
     pub name: String,
     /// The CPU time of the process, and the true time by then.
@@ -95,7 +101,7 @@ impl Kernel {
         let inode = file.metadata()?.ino();
         Ok(self.hosts.iter().position(|host| host.namespace.0 == inode).unwrap_or_else(|| {
             let boot_id = format!("00000000-0000-4000-8000-{:012x}\n", self.hosts.len());
-            self.hosts.push(Host { clocks: self.right_clocks, boot_id, namespace: (inode, file) });
+            self.hosts.push(Host { clocks: self.right_clocks, boot_id, namespace: (inode, file.into()) });
             self.network.hosts.push(Default::default());
             self.hosts.len() - 1
         }))
@@ -103,7 +109,7 @@ impl Kernel {
 
     pub(super) fn add_process(&mut self, pid: Tid, creator: Option<Tid>) -> io::Result<()> {
         let mut process = Process {
-            handle: descriptor::of_process(pid)?,
+            handle: Handle::Open(descriptor::of_process(pid)?),
             threads: Vec::new(),
             descriptors: BTreeMap::new(),
             is_paused: false,
@@ -117,6 +123,9 @@ impl Kernel {
             long_readings_paid_at: 0,
             idle_sleeps: IdleSleeps::default(),
             is_go: false,
+            shares_with_parent: self.call.number == SYS_clone
+                && self.call.argument::<i32>(0) & (CLONE_VM | CLONE_FS) != 0,
+            next_timer: 0,
             has_first_program: creator.is_none(),
             limits: Limits::default(),
             layout: Layout::default(),
@@ -194,6 +203,7 @@ impl Kernel {
         self.process().threads = vec![pid];
         self.process().code = None;
         self.process().is_go = false;
+        self.process().shares_with_parent = false;
         self.process().has_first_program = pid == self.first;
         let trap_action = self.process().own_code.trap_action.in_new_program();
         self.process().own_code = ProcessCode { is_stale: true, trap_action, ..ProcessCode::default() };
@@ -314,6 +324,7 @@ impl Kernel {
                 tracee.resume(0);
             }
         }
+        self.note_end_in_family(pid);
         self.leave_program(pid, true);
         self.end_session(pid, code);
         self.trace(pid, 0, Action::Exit(code));
@@ -334,7 +345,7 @@ impl Kernel {
         self.end_openings(code > 128);
         // There is no status if the parent ignores SIGCHLD, but that parent may wait for the end of all its children.
         let creator = process.creator.and_then(|creator| self.threads.get(&creator)).map(|thread| thread.pid);
-        if let Some(parent) = real_status(pid).and_then(|fields| fields[4].parse().ok()).or(creator) {
+        if let Some(parent) = self.parent_of(pid).or(creator) {
             self.note_signal(parent, SIGCHLD);
         }
         // This process adopts the children that were left without being reaped.

@@ -47,7 +47,7 @@ use crate::{
 };
 use nix::libc::SIGTERM;
 use rand::RngExt;
-use std::{collections::BTreeMap, fs, mem};
+use std::{collections::BTreeMap, fs, mem, time::Duration};
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct AlarmKey {
@@ -57,6 +57,7 @@ pub struct AlarmKey {
     number: u64,
 }
 
+#[derive(Clone)]
 pub enum Alarm {
     Thread(Tid),
     Timer(TimerId),
@@ -65,21 +66,35 @@ pub enum Alarm {
     WriteBack(super::FileId),
 }
 
+#[derive(Clone)]
 pub struct Schedule {
     ready: Vec<Tid>,
     alarms: BTreeMap<AlarmKey, Alarm>,
     alarms_set: u64,
     stop_at: i64,
+    /// The thread whose turn a break has interrupted.
+    pub(super) unfinished_turn: Option<Tid>,
 }
 
 impl Schedule {
     pub fn new(stop_at: i64) -> Schedule {
-        Schedule { ready: Vec::new(), alarms: BTreeMap::new(), alarms_set: 0, stop_at }
+        Schedule { ready: Vec::new(), alarms: BTreeMap::new(), alarms_set: 0, stop_at, unfinished_turn: None }
     }
 }
 
 impl Kernel {
-    pub(super) fn simulate(&mut self) -> End {
+    /// Runs to the end, or returns `None` at a break.
+    pub(super) fn simulate(&mut self) -> Option<End> {
+        process::tick(TICK);
+        if let Some(tid) = self.schedule.unfinished_turn.take() {
+            self.take_turn(tid);
+        }
+        let end = self.take_turns();
+        process::tick(Duration::ZERO);
+        end
+    }
+
+    fn take_turns(&mut self) -> Option<End> {
         loop {
             if process::has_ticked() {
                 self.look_outside();
@@ -92,7 +107,11 @@ impl Kernel {
                 self.begin_debugging(&debugging);
             }
             if let Some(end) = self.end.take().or((self.now >= self.schedule.stop_at).then_some(End::Stopped)) {
-                return end;
+                return Some(end);
+            }
+            if self.cues.break_due() <= self.now {
+                self.cues.next_break = None;
+                return None;
             }
             while let Some(first) = self.schedule.alarms.first_entry().filter(|first| first.key().time <= self.now) {
                 match first.remove() {
@@ -114,7 +133,7 @@ impl Kernel {
                 NEVER.. => self.fail("all threads wait for each other".to_owned()),
                 next => {
                     assert!(next >= self.now, "the time never goes back");
-                    self.now = next;
+                    self.now = next.min(self.cues.break_due());
                 }
             }
         }

@@ -14,22 +14,22 @@ use crate::{
         unwind::{Frame, Layout, StackMemory, UnwindTable},
     },
 };
-use std::{collections::BTreeMap, fs::Metadata, os::unix::fs::MetadataExt};
+use std::{cell::RefCell, collections::BTreeMap, fs::Metadata, os::unix::fs::MetadataExt, rc::Rc};
 
 /// More frames would mostly tell apart the depths of a recursion.
 const FRAMES_MAX: usize = 24;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Unwinder {
     pub so_far: Stacks,
     /// The table of each file in `so_far`.
-    tables: Vec<UnwindTable>,
+    tables: Vec<Rc<RefCell<UnwindTable>>>,
     /// The positions of these files.
     positions: BTreeMap<Version, usize>,
 }
 
 /// A file with the real time of its last change, because a program may overwrite another one.
-#[derive(PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Version {
     inode: Inode,
     changed_s: i64,
@@ -43,6 +43,7 @@ impl From<&Metadata> for Version {
 }
 
 /// A part of a file that a process can execute.
+#[derive(Clone)]
 pub struct Code {
     mapping: Mapping,
     /// The position of the file in the [`Unwinder`], once it was in a stack.
@@ -94,7 +95,8 @@ impl Kernel {
             && let Some(place) = self.place_of(frame.instruction.wrapping_sub(1))
         {
             frames.push(place);
-            let layout = first_layout.take().or_else(|| self.unwinder.tables[place.file].layout_at(place.offset));
+            let layout =
+                first_layout.take().or_else(|| self.unwinder.tables[place.file].borrow_mut().layout_at(place.offset));
             next = layout.and_then(|layout| layout.caller(frame, &mut stack));
         }
         frames
@@ -137,7 +139,7 @@ impl Unwinder {
         let files = &mut self.so_far.files;
         let position = files.iter().position(|known| known.hash == hash).unwrap_or(files.len());
         if position == files.len() {
-            self.tables.push(UnwindTable::read(&file)?);
+            self.tables.push(RefCell::new(UnwindTable::read(&file)?).into());
             files.push(CodeFile { path, length, hash });
         }
         self.positions.insert(version, position);

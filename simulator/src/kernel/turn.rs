@@ -86,6 +86,10 @@ impl Kernel {
                 if !self.continue_call() {
                     return;
                 }
+                if self.cues.breaks_turn() {
+                    self.schedule.unfinished_turn = Some(self.current);
+                    return;
+                }
             }
             let earlier = mem::take(&mut traceless);
             if earlier == 0 {
@@ -136,7 +140,7 @@ impl Kernel {
     /// Lets the thread run until its next event. [`Event::Halted`] means that it spins, and `None` that it has begun a pause.
     fn run_code(&mut self, signal: i32) -> Option<Event> {
         let earlier = self.vdso.readings();
-        let event = match self.breakpoints.probes.need_breakpoints() {
+        let event = match self.breakpoints.are_possible {
             true => self.run_through_breakpoints(signal),
             false => Some(self.still_spins().unwrap_or_else(|| self.resume(signal))),
         };
@@ -308,6 +312,9 @@ impl Kernel {
         self.record(Entry::Signal(number), format_args!("signal {number}"));
         let mut signal = self.thread().tracee.signal();
         if number == SIGCHLD {
+            if let Some(family) = &mut self.family {
+                family.correct_signal(self.threads[&self.current].pid, &mut signal);
+            }
             // These are the real processor times of the child.
             signal.user_time = 0;
             signal.system_time = 0;

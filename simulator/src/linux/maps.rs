@@ -41,7 +41,7 @@ impl Maps {
 }
 
 impl<'a> Region<'a> {
-    fn parse(line: &'a str) -> Option<Region<'a>> {
+    pub fn parse(line: &'a str) -> Option<Region<'a>> {
         let (start, rest) = line.split_once('-')?;
         let (end, rest) = rest.split_once(' ')?;
         let (rights, rest) = rest.split_once(' ')?;

@@ -6,6 +6,8 @@ pub mod aio;
 mod call;
 pub mod descriptor;
 pub mod elf;
+pub mod injector;
+pub mod ipc;
 pub mod limit;
 pub mod maps;
 mod memory;
@@ -14,6 +16,7 @@ mod pointer;
 pub mod process;
 pub mod request;
 mod tracee;
+pub mod unix;
 pub mod unwind;
 pub mod vdso;
 

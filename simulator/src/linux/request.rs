@@ -4,6 +4,11 @@ use super::{Plain, Tid};
 use nix::{errno::Errno, libc::*};
 use std::marker::PhantomData;
 
+/// PTRACE_PEEKSIGINFO_SHARED.
+pub const OF_PROCESS: u32 = 1;
+/// The registers of AMX need 11 KiB.
+const SET_BYTES_MAX: usize = 16 << 10;
+
 /// The requests whose data is a number.
 #[derive(Clone, Copy)]
 #[repr(u32)]
@@ -79,14 +84,35 @@ pub fn replace_bytes<const N: usize>(tid: Tid, address: u64, bytes: [u8; N]) -> 
     Errno::result(unsafe { ptrace(PTRACE_POKETEXT, tid, start, u64::from_le_bytes(word)) }).ok().map(|_| old)
 }
 
-/// Returns the first signals that wait for a thread, or with PTRACE_PEEKSIGINFO_SHARED for its process.
-pub fn queued_signals(tid: Tid, flags: u32) -> impl Iterator<Item = i32> {
-    let mut signals = [SignalInfo::zeroed(); 64];
-    let query = ptrace_peeksiginfo_args { off: 0, flags, nr: signals.len() as i32 };
-    // SAFETY: the kernel reads the query, and writes at most `nr` signals.
-    let count = unsafe { ptrace(PTRACE_PEEKSIGINFO, tid, &raw const query, signals.as_mut_ptr()) };
-    check(count, PTRACE_PEEKSIGINFO);
-    signals.into_iter().take(count.max(0) as usize).map(|signal| signal.number)
+/// Reads a set of registers whose size depends on the CPU.
+pub fn read_whole_set(tid: Tid, set: i32) -> Result<Vec<u8>, Errno> {
+    let mut bytes = [0_u8; SET_BYTES_MAX];
+    let mut room = iovec { iov_base: bytes.as_mut_ptr().cast(), iov_len: bytes.len() };
+    // SAFETY: the kernel writes the length, and at most so many bytes.
+    Errno::result(unsafe { ptrace(PTRACE_GETREGSET, tid, set as usize, &raw mut room) })?;
+    Ok(bytes[..room.iov_len].to_vec())
+}
+
+pub fn write_whole_set(tid: Tid, set: i32, bytes: &[u8]) -> Result<(), Errno> {
+    let mut room = iovec { iov_base: bytes.as_ptr().cast_mut().cast(), iov_len: bytes.len() };
+    // SAFETY: the kernel reads at most so many bytes, and writes only the length.
+    Errno::result(unsafe { ptrace(PTRACE_SETREGSET, tid, set as usize, &raw mut room) }).map(drop)
+}
+
+/// Returns the signals that wait for a thread, or with [`OF_PROCESS`] for its process.
+pub fn queued_signals(tid: Tid, flags: u32) -> Vec<SignalInfo> {
+    let mut all = Vec::new();
+    loop {
+        let mut signals = [SignalInfo::zeroed(); 8];
+        let query = ptrace_peeksiginfo_args { off: all.len() as u64, flags, nr: signals.len() as i32 };
+        // SAFETY: the kernel reads the query, and writes at most `nr` signals.
+        let count = unsafe { ptrace(PTRACE_PEEKSIGINFO, tid, &raw const query, signals.as_mut_ptr()) };
+        check(count, PTRACE_PEEKSIGINFO);
+        all.extend(&signals[..count.max(0) as usize]);
+        if count < signals.len() as i64 {
+            return all;
+        }
+    }
 }
 
 /// A request to a stopped thread fails only if that was killed.
@@ -108,6 +134,13 @@ pub struct CallInfo {
     pub arguments: [u64; 6],
 }
 
+impl CallInfo {
+    /// Returns whether the filter has stopped the thread.
+    pub fn is_before_call(&self) -> bool {
+        self.kind_of_stop as u8 == PTRACE_SYSCALL_INFO_SECCOMP
+    }
+}
+
 /// A `siginfo_t` with the fields of SIGCHLD. `libc` cannot change those. The first three are the same for all signals.
 #[derive(Clone, Copy)]
 #[repr(C)]
@@ -123,4 +156,21 @@ pub struct SignalInfo {
     pub user_time: clock_t,
     pub system_time: clock_t,
     rest: [u64; 10],
+}
+
+impl SignalInfo {
+    /// Returns the status that wait(2) gives for the end of this child.
+    pub fn wait_status(&self) -> i32 {
+        const HAS_DUMPED: i32 = 0x80;
+        match self.code {
+            CLD_EXITED => W_EXITCODE(self.status, 0),
+            CLD_DUMPED => self.status | HAS_DUMPED,
+            _ => self.status,
+        }
+    }
+
+    /// Returns the fields that waitid(2) writes.
+    pub fn of_waitid(&self) -> [i32; 7] {
+        [self.number, self.error, self.code, 0, self.sender, self.user.cast_signed(), self.status]
+    }
 }

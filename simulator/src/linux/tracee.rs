@@ -24,6 +24,7 @@ pub enum Event {
 }
 
 /// A stopped thread. If it was killed, requests have no effect, and the next wait reports its end.
+#[derive(Clone)]
 pub struct Tracee {
     pub tid: Tid,
     pub(super) call: CallState,
@@ -161,9 +162,8 @@ impl Tracee {
 
     /// Returns the signals that wait for the thread or for its process.
     pub fn pending(&self) -> u64 {
-        const PTRACE_PEEKSIGINFO_SHARED: u32 = 1;
-        let signals = queued_signals(self.tid, 0).chain(queued_signals(self.tid, PTRACE_PEEKSIGINFO_SHARED));
-        signals.fold(0, |set, signal| set | 1 << (signal - 1))
+        let signals = queued_signals(self.tid, 0).into_iter().chain(queued_signals(self.tid, OF_PROCESS));
+        signals.fold(0, |set, signal| set | 1 << (signal.number - 1))
     }
 
     /// Returns the signal that the thread is about to get.

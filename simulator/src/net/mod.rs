@@ -41,6 +41,7 @@ pub const BUFFER_BYTES_MAX: usize = 4 << 20;
 pub type HostId = usize;
 pub type SocketId = u64;
 
+#[derive(Clone)]
 pub struct Network {
     /// The true time of the simulation, in ns.
     pub now: i64,
@@ -61,7 +62,7 @@ pub struct Network {
     pub captured: Option<Vec<(i64, Vec<u8>)>>,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Host {
     /// The address, and the owner of the device.
     pub device: Option<(Ipv4Addr, u64)>,
@@ -92,6 +93,7 @@ pub struct Way {
     pub ends: [Ipv4Addr; 2],
 }
 
+#[derive(Clone)]
 enum Event {
     /// A packet has spent its time on the way from this host.
     Passage(HostId, Packet),

@@ -36,6 +36,7 @@ impl Family {
     }
 }
 
+#[derive(Clone)]
 pub struct Socket {
     /// The number under which [`Network::news`] reports the socket.
     pub owner: Option<u64>,
@@ -86,6 +87,7 @@ pub struct KeepAlive {
     pub probes: i64,
 }
 
+#[derive(Clone)]
 pub(super) enum State {
     Unconnected,
     Listening { backlog: usize, queue: VecDeque<SocketId> },

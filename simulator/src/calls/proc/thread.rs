@@ -6,7 +6,7 @@ use crate::{
         Limits,
         machine::{JIFFY, RESIDENT_KIB, shown_groups},
     },
-    kernel::{Kernel, Kind, real_status},
+    kernel::{Kernel, Kind},
     linux::{Tid, page_bytes},
 };
 use std::{fs, path::Path};
@@ -62,10 +62,11 @@ impl Kernel {
                     field::RESIDENT_PAGES => resident_pages().to_string(),
                     _ => "0".to_owned(),
                 };
-                Vec::from_iter(real_status(tid)?.into_iter().enumerate().skip(1).map(show)).join(" ") + "\n"
+                Vec::from_iter(self.shown_status(tid)?.into_iter().enumerate().skip(1).map(show)).join(" ") + "\n"
             }
             "status" => status(
                 tid,
+                self.parent_of(tid)?,
                 state,
                 self.threads.get(&tid).and_then(|thread| thread.credentials),
                 self.usable_processors,
@@ -98,7 +99,7 @@ fn line_of_ids(name: &str, Ids { real, effective, saved, file_system }: Ids) -> 
     format!("{name}:\t{real}\t{effective}\t{saved}\t{file_system}\n")
 }
 
-fn status(tid: Tid, state: &str, credentials: Option<Credentials>, processors: u64) -> Option<String> {
+fn status(tid: Tid, parent: Tid, state: &str, credentials: Option<Credentials>, processors: u64) -> Option<String> {
     let real = fs::read_to_string(format!("/proc/{tid}/status")).ok()?;
     let is_kept = |line: &&str| line.split_once(':').is_some_and(|(name, _)| OF_STATUS.contains(&name));
     let mut text = String::new();
@@ -106,6 +107,7 @@ fn status(tid: Tid, state: &str, credentials: Option<Credentials>, processors: u
         match credentials {
             Some(emulated) if line.starts_with("Uid:") => text += &line_of_ids("Uid", emulated.user),
             Some(emulated) if line.starts_with("Gid:") => text += &line_of_ids("Gid", emulated.group),
+            _ if line.starts_with("PPid:") => text += &format!("PPid:\t{parent}\n"),
             _ => text += line,
         }
     }
