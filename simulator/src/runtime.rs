@@ -1,10 +1,19 @@
 //! Recognises runtimes, shells and common libraries by their content. The system's own program may have any file name, such
 //! as `node`, and so may a copy of a runtime.
 
-use object::{Endianness, Object, ObjectSection, ObjectSymbol, elf::DT_SONAME, read::elf::ElfFile64};
-use std::{collections::BTreeMap, fs::File, io::Read, os::unix::fs::MetadataExt, sync::Mutex};
+use object::{
+    Endianness, Object, ObjectSection, ObjectSymbol, ReadCache, ReadCacheOps, ReadRef, elf::DT_SONAME,
+    read::elf::ElfFile64,
+};
+use std::{
+    collections::BTreeMap,
+    fs::File,
+    io::{Read, Seek, SeekFrom},
+    os::unix::fs::MetadataExt,
+    sync::Mutex,
+};
 
-type Elf<'a> = ElfFile64<'a, Endianness>;
+type Elf<'a, R> = ElfFile64<'a, Endianness, R>;
 
 /// A program or a library that has no code of the system under test.
 #[doc(hidden)]
@@ -54,28 +63,49 @@ const STRINGS: [(&str, Runtime); 4] = [
     ("hostfxr_main_startupinfo", Runtime::Common),
 ];
 /// These programs have less constant data, in bytes. A larger one may carry them along, or this table.
-const STRINGS_BYTES_MAX: usize = 512 << 10;
+const STRINGS_BYTES_MAX: u64 = 512 << 10;
 
 impl Runtime {
     pub fn of(bytes: &[u8]) -> Option<Runtime> {
-        let elf = Elf::parse(bytes).ok()?;
+        Runtime::recognise(bytes)
+    }
+
+    fn recognise<'a>(data: impl ReadRef<'a>) -> Option<Runtime> {
+        let elf = Elf::parse(data).ok()?;
         by_own_name(&elf).or_else(|| by_symbols(&elf)).or_else(|| by_strings(&elf))
     }
 
-    /// As [`Runtime::of`], but reads each file only once.
-    pub(crate) fn of_file(mut file: File) -> Option<Runtime> {
+    /// As [`Runtime::of`], but reads only the needed sections of a file, and those only once.
+    pub(crate) fn of_file(file: File) -> Option<Runtime> {
         static KNOWN: Mutex<BTreeMap<[u64; 4], Option<Runtime>>> = Mutex::new(BTreeMap::new());
         let status = file.metadata().ok()?;
         let version = [status.dev(), status.ino(), status.len(), status.ctime_nsec().cast_unsigned()];
-        *KNOWN.lock().ok()?.entry(version).or_insert_with(|| {
-            let mut bytes = Vec::new();
-            file.read_to_end(&mut bytes).ok()?;
-            Runtime::of(&bytes)
-        })
+        *KNOWN.lock().ok()?.entry(version).or_insert_with(|| Runtime::recognise(&ReadCache::new(LazyFile(file))))
     }
 }
 
-fn by_own_name(elf: &Elf<'_>) -> Option<Runtime> {
+/// Without its feature `std`, `object` does not know files.
+struct LazyFile(File);
+
+impl ReadCacheOps for LazyFile {
+    fn len(&mut self) -> Result<u64, ()> {
+        self.0.metadata().map(|status| status.len()).map_err(drop)
+    }
+
+    fn seek(&mut self, position: u64) -> Result<u64, ()> {
+        Seek::seek(&mut self.0, SeekFrom::Start(position)).map_err(drop)
+    }
+
+    fn read(&mut self, buffer: &mut [u8]) -> Result<usize, ()> {
+        Read::read(&mut self.0, buffer).map_err(drop)
+    }
+
+    fn read_exact(&mut self, buffer: &mut [u8]) -> Result<(), ()> {
+        Read::read_exact(&mut self.0, buffer).map_err(drop)
+    }
+}
+
+fn by_own_name<'a>(elf: &Elf<'a, impl ReadRef<'a>>) -> Option<Runtime> {
     let table = elf.elf_dynamic_table().ok()?;
     let name = str::from_utf8(table.string(table.iter().find(|entry| entry.tag == DT_SONAME)?).ok()?).ok()?;
     let stem = name.split(|letter: char| letter == '.' || letter.is_ascii_digit()).next()?.trim_end_matches('-');
@@ -86,7 +116,7 @@ fn by_own_name(elf: &Elf<'_>) -> Option<Runtime> {
     is_among(COMMON).then_some(Runtime::Common)
 }
 
-fn by_symbols(elf: &Elf<'_>) -> Option<Runtime> {
+fn by_symbols<'a>(elf: &Elf<'a, impl ReadRef<'a>>) -> Option<Runtime> {
     elf.dynamic_symbols().find_map(|symbol| {
         let name = symbol.name_bytes().ok()?;
         let known: &[_] = if symbol.is_undefined() { &IMPORTS } else { &EXPORTS };
@@ -94,8 +124,8 @@ fn by_symbols(elf: &Elf<'_>) -> Option<Runtime> {
     })
 }
 
-fn by_strings(elf: &Elf<'_>) -> Option<Runtime> {
-    let data = elf.section_by_name(".rodata")?.data().ok().filter(|data| data.len() <= STRINGS_BYTES_MAX)?;
+fn by_strings<'a>(elf: &Elf<'a, impl ReadRef<'a>>) -> Option<Runtime> {
+    let data = elf.section_by_name(".rodata").filter(|section| section.size() <= STRINGS_BYTES_MAX)?.data().ok()?;
     data.split(|byte| *byte == 0).find_map(|string| {
         STRINGS.iter().find(|(start, _)| string.starts_with(start.as_bytes())).map(|(_, runtime)| *runtime)
     })
@@ -108,7 +138,7 @@ mod tests {
 
     #[test]
     fn a_shell_and_the_c_library_are_known_without_their_names() {
-        let of = |path| Runtime::of(&fs::read(path).expect("a file"));
+        let of = |path| Runtime::of_file(File::open(path).expect("a file"));
         let maps = fs::read_to_string("/proc/self/maps").expect("the maps");
         let libc = maps.split_whitespace().find(|word| word.contains("/libc.so") || word.contains("/libc-"));
         assert_eq!(of(libc.expect("the C library")), Some(Runtime::Language));
