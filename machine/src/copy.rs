@@ -30,11 +30,20 @@ pub fn copy_attributes(from: &Path, to: &Path) {
 
 pub fn copy_file(from: &Path, to: &Path) -> io::Result<()> {
     let (source, target) = (File::open(from)?, File::create(to)?);
-    let status = source.metadata()?;
     copy_attributes(from, to);
-    target.set_permissions(status.permissions())?;
-    for_each_part(&source, |offset, bytes| target.write_all_at(&bytes, offset))?;
-    target.set_len(status.len())
+    target.set_permissions(source.metadata()?.permissions())?;
+    copy_content(&source, &target)
+}
+
+/// `target` must be empty.
+pub(crate) fn copy_content(source: &File, target: &File) -> io::Result<()> {
+    let mut written = 0;
+    for_each_part(source, |offset, bytes| {
+        written = offset + bytes.len() as u64;
+        target.write_all_at(&bytes, offset)
+    })?;
+    let length = lseek(source, 0, Whence::SeekEnd)?.cast_unsigned();
+    if written == length { Ok(()) } else { target.set_len(length) }
 }
 
 /// Returns the bytes of a file without its holes, each part after its offset.
@@ -63,13 +72,24 @@ fn for_each_part(file: &File, mut each: impl FnMut(u64, Vec<u8>) -> io::Result<(
 
 /// Copies a folder, whose regular files `place` copies or links. Sockets and pipes are of no use without their processes.
 pub fn copy_folder(from: &Path, to: &Path, place: &dyn Fn(&Path, &Path) -> io::Result<()>) -> io::Result<()> {
+    copy_folder_without(from, to, place, &|_| false)
+}
+
+/// As [`copy_folder`], but leaves out the folders for which `is_skipped` returns true.
+#[doc(hidden)]
+pub fn copy_folder_without(
+    from: &Path,
+    to: &Path,
+    place: &dyn Fn(&Path, &Path) -> io::Result<()>,
+    is_skipped: &dyn Fn(&Path) -> bool,
+) -> io::Result<()> {
     fs::create_dir_all(to)?;
     copy_attributes(from, to);
     for entry in fs::read_dir(from)? {
         let entry = entry?;
         let (source, target) = (entry.path(), to.join(entry.file_name()));
         match entry.file_type()? {
-            kind if kind.is_dir() => copy_folder(&source, &target, place)?,
+            kind if kind.is_dir() && !is_skipped(&source) => copy_folder_without(&source, &target, place, is_skipped)?,
             kind if kind.is_file() => place(&source, &target)?,
             kind if kind.is_symlink() && !target.is_symlink() => symlink(fs::read_link(source)?, target)?,
             _ => {}

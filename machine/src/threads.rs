@@ -98,6 +98,12 @@ pub fn group(id: u32) -> Vec<u32> {
     members.map(i32::cast_unsigned).filter(|pid| !has_ended(*pid)).collect()
 }
 
+/// Returns whether a thread belongs to the first process of its process group.
+pub(crate) fn is_of_group_leader(thread: u32) -> bool {
+    let group = getpgid(Some(Pid::from_raw(thread.cast_signed())));
+    group.is_ok_and(|leader| Path::new(&format!("/proc/{leader}/task/{thread}")).exists())
+}
+
 /// Returns when a process was started, in ticks of the kernel's clock. It is the 22nd field of `/proc/<pid>/stat`.
 pub fn start_time(pid: u32) -> Option<u64> {
     fs::read_to_string(format!("/proc/{pid}/stat")).ok()?.rsplit_once(')')?.1.split_whitespace().nth(19)?.parse().ok()

@@ -7,7 +7,10 @@ use super::{
     names::ROOT,
     volume::{Metadata, Volume},
 };
-use nix::libc;
+use nix::{
+    libc,
+    unistd::{getegid, geteuid},
+};
 use rustix::fs::{AtFlags, CWD, Timespec, Timestamps, utimensat};
 use simulator::guest::{FileNumbers, Watch};
 use std::{
@@ -16,8 +19,12 @@ use std::{
     io,
     os::unix::fs::{MetadataExt, PermissionsExt, lchown},
     path::Path,
+    sync::LazyLock,
     time::{Duration, SystemTime},
 };
+
+/// The user and the group of the files that this process creates.
+static CREATOR: LazyLock<(u32, u32)> = LazyLock::new(|| (geteuid().as_raw(), getegid().as_raw()));
 
 /// Gives a file of the volume the metadata of the one at a path. `number` returns the volume's number for an inode.
 pub(super) fn adopt(volume: &Volume, path: &Path, number: impl FnOnce(u64) -> Option<u64>) -> io::Result<()> {
@@ -36,12 +43,14 @@ pub(super) fn adopt(volume: &Volume, path: &Path, number: impl FnOnce(u64) -> Op
     Ok(())
 }
 
-/// Gives the file at a path the metadata of one in the volume.
+/// Gives the new file at a path the metadata of one in the volume.
 pub(super) fn export(file: &Metadata, path: &Path) -> io::Result<()> {
     let times = Timestamps { last_access: timespec(file.accessed)?, last_modification: timespec(file.modified)? };
     utimensat(CWD, path, &times, AtFlags::SYMLINK_NOFOLLOW)?;
     // A change of the owner clears the set-user-ID bit, so the mode comes last.
-    lchown(path, Some(file.user), Some(file.group))?;
+    if (file.user, file.group) != *CREATOR {
+        lchown(path, Some(file.user), Some(file.group))?;
+    }
     if file.file_type() == libc::S_IFLNK {
         return Ok(());
     }

@@ -13,7 +13,7 @@ use super::{
     volume::{Metadata, Volume, durability::Sync, held::first_part},
     watch::{self, Reached},
 };
-use crate::copy::copy_file;
+use crate::{copy::copy_content, threads::is_of_group_leader};
 use nix::{
     errno::Errno,
     libc,
@@ -32,7 +32,7 @@ use std::{
         fs::{MetadataExt, symlink},
     },
     path::{Path, PathBuf},
-    sync::{Arc, Mutex},
+    sync::{Arc, Mutex, atomic::Ordering::Relaxed},
     thread::{self, JoinHandle},
 };
 
@@ -59,6 +59,8 @@ struct Server {
     syncs: BTreeMap<u32, Sync>,
     /// For each thread so far, whether it is one of the harness.
     are_own: BTreeMap<u32, bool>,
+    /// For each thread that has used the disk during the setup, whether it may go on as the node itself.
+    setup_threads: BTreeMap<u32, bool>,
 }
 
 impl Mirror {
@@ -78,6 +80,7 @@ impl Mirror {
             path: path.to_owned(),
             syncs: BTreeMap::new(),
             are_own: BTreeMap::new(),
+            setup_threads: BTreeMap::new(),
         };
         shared.watch.ask_for_stacks()?;
         if volume.watch.awaits_write() {
@@ -125,7 +128,7 @@ fn restore(volume: &Volume, file: &Metadata, path: &Path, paths: &mut BTreeMap<u
     }
     match file.file_type() {
         libc::S_IFLNK => symlink(volume.target(file.number)?, path)?,
-        libc::S_IFREG => copy_file(&volume.backing.path(file.number), path)?,
+        libc::S_IFREG => copy_content(&fs::File::open(volume.backing.path(file.number))?, &fs::File::create(path)?)?,
         libc::S_IFDIR => {
             fs::create_dir_all(path)?;
             let mut entries = volume.list(file.number).into_iter();
@@ -162,7 +165,29 @@ impl Shared {
 }
 
 impl Server {
-    fn serve(&mut self, Report { ticket, thread, moment, subject, stack, .. }: Report) {
+    fn serve(&mut self, report: Report) {
+        let is_of_setup = self.is_of_setup(report.thread);
+        self.shared.volume.is_serving_setup.store(is_of_setup, Relaxed);
+        self.follow(report);
+        self.shared.volume.is_serving_setup.store(false, Relaxed);
+    }
+
+    /// The main process starts the programs of the setup, and creates the mark after their end. So only their first calls have
+    /// to look for it.
+    fn is_of_setup(&mut self, thread: u32) -> bool {
+        if self.setup_threads.get(&thread) == Some(&false) {
+            return true;
+        }
+        let is_in_setup = self.shared.volume.is_in_setup();
+        if is_in_setup {
+            self.setup_threads.entry(thread).or_insert_with(|| is_of_group_leader(thread));
+        } else {
+            self.setup_threads.clear();
+        }
+        is_in_setup
+    }
+
+    fn follow(&mut self, Report { ticket, thread, moment, subject, stack, .. }: Report) {
         self.shared.volume.recorder().stack = stack;
         let reached = (moment != Moment::Past).then(|| lock(&self.shared.reached).remove(&ticket)).flatten();
         if matches!(moment, Moment::After | Moment::Past) {

@@ -26,7 +26,10 @@ use std::{
     fs, io,
     os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
-    sync::{Arc, Mutex, OnceLock},
+    sync::{
+        Arc, Mutex, OnceLock,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
     thread::{self, JoinHandle},
     time::{Duration, Instant},
 };
@@ -42,6 +45,7 @@ pub struct NodeDisk {
     parts: Arc<Parts>,
     /// Carries out the power failures.
     supply: Option<JoinHandle<()>>,
+    is_abandoned: AtomicBool,
 }
 
 /// Returns the processes of the node.
@@ -119,10 +123,16 @@ impl NodeDisk {
         NodeDisk::with_volume(volume, path, Box::new(processes))
     }
 
+    /// Returns the folder that has the bytes of a data directory until its disk is dropped.
+    #[doc(hidden)]
+    pub fn backing_folder(path: &Path) -> PathBuf {
+        path.with_extension("disk")
+    }
+
     fn create_volume(file_system: FileSystem, path: &Path) -> io::Result<Volume> {
         fs::create_dir_all(path)?;
         let root = Metadata::new(libc::S_IFDIR | 0o700, getuid().as_raw(), getgid().as_raw());
-        Volume::create(path.with_extension("disk"), root, file_system)
+        Volume::create(NodeDisk::backing_folder(path), root, file_system)
     }
 
     fn with_volume(volume: Volume, path: &Path, processes: Processes) -> io::Result<NodeDisk> {
@@ -141,7 +151,7 @@ impl NodeDisk {
                 supplied.lose_power(loss);
             }
         })?;
-        Ok(NodeDisk { parts, supply: Some(supply) })
+        Ok(NodeDisk { parts, supply: Some(supply), is_abandoned: AtomicBool::new(false) })
     }
 
     /// Reports each power failure and each boot to a function. A start after a failed sync is a boot, too.
@@ -219,6 +229,8 @@ impl NodeDisk {
     /// Notes that the node has completed its start.
     #[doc(hidden)]
     pub fn note_ready(&self) {
+        // A server that the setup has left running does not look for the mark.
+        self.parts.volume.is_in_setup();
         self.parts.volume.usage().note_ready();
     }
 
@@ -251,6 +263,12 @@ impl NodeDisk {
     pub fn take_refusal(&self, program: u32) -> Option<Refusal> {
         let refusals = &mut self.parts.volume.usage().refusals;
         Vec::from_iter(refusals.extract_if(.., |refusal| refusal.program == Some(program))).first().copied()
+    }
+
+    /// Lets the disk stay mounted, with its files in their places, when it is dropped. The end of a simulation frees both.
+    #[doc(hidden)]
+    pub fn abandon(&self) {
+        self.is_abandoned.store(true, Relaxed);
     }
 
     /// Makes everything durable.
@@ -453,6 +471,9 @@ impl Parts {
 
 impl Drop for NodeDisk {
     fn drop(&mut self) {
+        if *self.is_abandoned.get_mut() {
+            return;
+        }
         self.parts.volume.faults.remove();
         if let Some(supply) = self.supply.take() {
             let _ = supply.join();

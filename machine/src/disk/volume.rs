@@ -35,7 +35,10 @@ use std::{
     ops::Range,
     os::unix::{ffi::OsStrExt, fs::PermissionsExt},
     path::{Path, PathBuf},
-    sync::{Arc, Mutex, MutexGuard, OnceLock},
+    sync::{
+        Arc, Mutex, MutexGuard, OnceLock,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
     thread,
     time::{Instant, SystemTime},
 };
@@ -48,6 +51,8 @@ pub(super) struct Volume {
     pub file_system: FileSystem,
     /// Whether the node uses another file system, whose changes are repeated here.
     pub is_mirrored: bool,
+    /// Whether the present request is known to belong to the setup, so that its steps need not look for the mark.
+    pub is_serving_setup: AtomicBool,
     pub faults: Faults,
     // Locked before the state.
     pub watch: Watch,
@@ -174,6 +179,7 @@ impl Volume {
             error: FirstError::default(),
             file_system,
             is_mirrored: false,
+            is_serving_setup: AtomicBool::new(false),
             faults,
             watch,
             follower: OnceLock::new(),
@@ -188,6 +194,11 @@ impl Volume {
     /// Stores all that is written before this file exists, and does not count it as the node's own work.
     pub fn set_up_until(&self, mark: PathBuf) {
         self.state().setup_mark = Some(mark);
+    }
+
+    /// Looks for the mark, and returns whether it is still missing.
+    pub fn is_in_setup(&self) -> bool {
+        self.state().setup_mark.is_some()
     }
 
     pub fn usage(&self) -> MutexGuard<'_, Usage> {
@@ -512,7 +523,7 @@ impl Volume {
     fn state(&self) -> MutexGuard<'_, State> {
         let mut state = lock(&self.state);
         // Each request comes by here, so none of the node's own is taken for a part of the setup.
-        if state.setup_mark.take_if(|mark| mark.exists()).is_some() {
+        if !self.is_serving_setup.load(Relaxed) && state.setup_mark.take_if(|mark| mark.exists()).is_some() {
             self.store_all(&mut state);
             self.usage().has_data = false;
         }

@@ -18,6 +18,7 @@ use crate::{
     checker::{Results, judge::message},
     client::Endpoint,
     cluster::{Cluster, FailedJob},
+    disk::NodeDisk,
     exit::Exit,
     machine,
     nemesis::PlannedFault,
@@ -32,6 +33,7 @@ use crate::{
     world::WorldError,
 };
 use futures_util::FutureExt as _;
+use simulator::guest;
 use std::{
     io,
     panic::AssertUnwindSafe,
@@ -84,9 +86,8 @@ pub async fn run(
         Ok(None) => never_begun(&test, &run, &rules),
         Err(error) => despite(error, &test, &run, &rules),
     };
-    let is_valid = results.as_ref().is_ok_and(|results| Exit::of(results) == Exit::Valid);
-    if (test.keep_data == KeepData::Never || test.keep_data == KeepData::Failed && is_valid)
-        && let Err(error) = run.delete_data(&test)
+    if !keeps_data(&test, results.as_ref().ok())
+        && let Err(error) = if guest::is_inside() { run.discard_data() } else { run.delete_data(&test) }
     {
         watchers.warn(format!("the data of the nodes was not deleted: {error}"));
     }
@@ -176,7 +177,18 @@ async fn begin(
     {
         watchers.warn(format!("the file operations of the nodes were not saved: {error}"));
     }
+    if guest::is_inside() && !keeps_data(test, Some(&results)) {
+        test.all_node_names().iter().filter_map(|node| cluster.disk(node)).for_each(NodeDisk::abandon);
+    }
     Ok(Some(results))
+}
+
+fn keeps_data(test: &RunSpec, results: Option<&Results>) -> bool {
+    match test.keep_data {
+        KeepData::Never => false,
+        KeepData::Failed => results.is_none_or(|results| Exit::of(results) != Exit::Valid),
+        KeepData::Always => true,
+    }
 }
 
 fn not_started(error: WorldError) -> RunError {

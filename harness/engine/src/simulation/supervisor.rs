@@ -3,7 +3,6 @@
 use super::{COMMAND, Message, PROGRAM, RUNS, Record, host, inputs::simulation_of, pack, record::PackStep};
 use crate::{
     binaries,
-    copy::{copy_file, copy_folder},
     exit::Exit,
     machine::Mend,
     mounts, output_times,
@@ -97,7 +96,7 @@ fn simulate(run: &RunDir, stop_at_ns: Option<i64>) -> Result<(), String> {
     }
     let inside = Path::new(RUNS).join("latest");
     if inside.exists() {
-        copy_folder(&inside, reachable.path(), &copy_file).map_err(unsaved)?;
+        RunDir::new(&inside).copy_to(&reachable).map_err(unsaved)?;
         save_times(&logs, &inside, &reachable).map_err(unsaved)?;
     }
     match outcome.end {

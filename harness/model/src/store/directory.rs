@@ -1,7 +1,11 @@
 //! Creates the directory of a run, and writes its files atomically, so that no reader sees an incomplete file.
 
 use super::RunDir;
-use crate::test::Test;
+use crate::{
+    copy::{copy_file, copy_folder_without},
+    disk::NodeDisk,
+    test::Test,
+};
 use serde::Serialize;
 use std::{
     fs::{self, File, TryLockError},
@@ -10,6 +14,9 @@ use std::{
     path::{Path, PathBuf},
     time::{SystemTime, UNIX_EPOCH},
 };
+
+/// A folder with this name marks a run whose data is not copied.
+const DISCARDED: &str = "data-is-discarded";
 
 /// The maximum length of the part of a directory's name that lists the nemeses. The length of file names is limited,
 /// but that of the list is not.
@@ -64,6 +71,26 @@ impl RunDir {
     pub fn delete_data(&self, test: &Test) -> io::Result<()> {
         let folders = test.all_node_names().into_iter().map(|node| self.node_data(&node));
         folders.filter(|folder| folder.exists()).try_for_each(fs::remove_dir_all)
+    }
+
+    /// Makes [`RunDir::copy_to`] leave out the data of the nodes. In a simulation, that costs far less than to delete it.
+    #[doc(hidden)]
+    pub fn discard_data(&self) -> io::Result<()> {
+        fs::create_dir(self.path().join(DISCARDED))
+    }
+
+    #[doc(hidden)]
+    pub fn copy_to(&self, copy: &RunDir) -> io::Result<()> {
+        let mark = self.path().join(DISCARDED);
+        let mut skipped = Vec::new();
+        if mark.exists() && self.nodes().exists() {
+            for node in fs::read_dir(self.nodes())? {
+                let data = self.node_data(&node?.file_name().to_string_lossy());
+                skipped.extend([NodeDisk::backing_folder(&data), data]);
+            }
+        }
+        skipped.push(mark);
+        copy_folder_without(self.path(), copy.path(), &copy_file, &|folder| skipped.iter().any(|it| it == folder))
     }
 
     /// Deletes the history, and all that the nodes left. The plan, the schedule and the results remain.

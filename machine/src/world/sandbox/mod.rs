@@ -302,6 +302,10 @@ impl NodeNetwork for SwitchedNetwork {
 
 impl Drop for SwitchedNetwork {
     fn drop(&mut self) {
+        // Only FUSE waits for the last user of a disk.
+        if simulator::guest::is_inside() {
+            return;
+        }
         // A command that has not ended yet may keep a view alive, and the disks are unmounted next.
         for (node, _) in &self.nodes {
             if let Err(error) = container::unmount_volumes(self.client_ip(node).into()) {
