@@ -478,7 +478,7 @@ impl Cluster {
                     false => WorldError::NotAnswering { node, address, limit, error, stderr },
                 });
             }
-            self.sleep(self.poll_pause(start)).await;
+            self.sleep(self.poll_pause(start.min(self.begun(node)))).await;
         }
     }
 

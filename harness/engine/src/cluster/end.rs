@@ -128,7 +128,7 @@ impl Cluster {
     }
 
     /// Returns when the last process of a node was started.
-    fn begun(&self, node: &str) -> Instant {
+    pub(super) fn begun(&self, node: &str) -> Instant {
         lock(&self.activity.starts).get(node).copied().unwrap_or_else(|| self.now())
     }
 

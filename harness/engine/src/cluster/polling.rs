@@ -41,10 +41,14 @@ impl Cluster {
         }))
     }
 
-    /// Returns the pause before a node is asked again that has not been ready since this time. In the trial of a search, the
-    /// pauses grow, because the questions would take much of the CPU time of a simulation.
+    /// Returns the pause before a node is asked again that has not been ready since this time. In a simulation, the
+    /// pauses grow, because the questions would take much of its CPU time. They grow fastest in the trial of a search.
     pub(super) fn poll_pause(&self, since: Instant) -> Duration {
-        if self.test.is_cued() { ((self.now() - since) / 2).clamp(POLL, 10 * POLL) } else { POLL }
+        if !self.test.deterministic {
+            return POLL;
+        }
+        let divisor = if self.test.is_cued() { 2 } else { 5 };
+        ((self.now() - since) / divisor).clamp(POLL, 10 * POLL)
     }
 
     pub(super) fn forget_poller(&self, node: &str) {

@@ -114,13 +114,16 @@ impl Cluster {
 
     /// Returns whether a node has turned out to be a job. It gets no more faults, and need not be ready.
     pub fn has_completed(&self, node: &str) -> bool {
-        self.role_spec(node).lacks_health_check && self.ends().completed.contains(node)
+        if !self.role_spec(node).lacks_health_check {
+            return false;
+        }
+        self.ends_of(node).completed.contains(node)
     }
 
     /// Returns whether a node has exited as a job does, but its supervisor is going to start it again.
     pub(super) fn is_between_rounds(&self, node: &str) -> bool {
         let is_waiting = |stop: &mut Stop| stop.exit.status.success() && !stop.is_restarted;
-        self.may_be_job(node) && self.ends().open(node).any(is_waiting)
+        self.may_be_job(node) && self.ends_of(node).open(node).any(is_waiting)
     }
 
     pub(crate) fn stops(&self) -> Vec<Stop> {
@@ -189,15 +192,30 @@ impl Cluster {
                     self.note_deadlocks();
                     self.note_child_crashes();
                 }
-                let has_stop = self.ends().stops.iter().any(|stop| stop.back.is_none());
+                let pause = self.pause_between_looks();
                 has_looked.notify_waiters();
-                match ended.as_mut().filter(|_| !has_stop) {
-                    Some(ended) => drop(timeout(SIMULATED_POLL, ended.recv()).await),
+                match &mut ended {
+                    Some(ended) => drop(timeout(pause, ended.recv()).await),
                     None => self.sleep(POLL).await,
                 }
             }
         };
         tokio::join!(join_all(self.nodes().iter().map(|node| self.attend(node, &has_looked))), look).1
+    }
+
+    /// Examines the new ends, and returns how long a simulation may wait for the next one.
+    fn pause_between_looks(&self) -> Duration {
+        let mut pause = SIMULATED_POLL;
+        let ends = self.ends();
+        for node in self.nodes() {
+            let open = Vec::from_iter(ends.stops.iter().filter(|stop| stop.exit.node == *node && stop.back.is_none()));
+            let Some(last) = open.last() else { continue };
+            let due = last.exit.noticed
+                + if last.is_announced { self.pause_after(node, open.len() as u32) } else { Duration::ZERO };
+            let until_due = due.checked_duration_since(self.now());
+            pause = pause.min(until_due.unwrap_or_else(|| self.poll_pause(due.max(self.begun(node)))));
+        }
+        pause
     }
 
     async fn attend(&self, node: &str, has_looked: &Notify) {
@@ -206,7 +224,7 @@ impl Cluster {
             let stops = lock(&self.ends).open(node).count() as u32;
             let pause = self.pause_after(node, stops);
             let is_new = |stop: &mut Stop| stop.is_announced && stop.exit.noticed + pause > self.now();
-            if stops == 0 || self.ends().open(node).any(is_new) {
+            if stops == 0 || lock(&self.ends).open(node).any(is_new) {
                 continue;
             }
             if self.is_due(node) {
@@ -262,6 +280,11 @@ impl Cluster {
             damage.retain(|wound| !wound.as_ref().is_some_and(|wound| wound.heal().unwrap_or_default()));
         }
         self.disk(node).inspect(|disk| disk.sync_all());
+    }
+
+    /// As [`Cluster::ends`], but asks the kernel about the other processes only if this node is down.
+    fn ends_of(&self, node: &str) -> MutexGuard<'_, Ends> {
+        if self.pid(node).is_some() { lock(&self.ends) } else { self.ends() }
     }
 
     /// Returns the ends so far. It examines the new ones, so it has to run before an error or damage is forgotten.

@@ -39,8 +39,9 @@ use tokio::{
     time::{Instant, sleep, timeout_at},
 };
 
-/// The pause before a command `ready` is repeated.
-const READY_PAUSE: Duration = Duration::from_millis(100);
+/// The least and the longest pause before a command `ready` is repeated.
+const READY_PAUSE_MIN: Duration = Duration::from_millis(100);
+const READY_PAUSE_MAX: Duration = Duration::from_millis(500);
 /// How long a node may take to create the program of its command `ready`, after its set-up.
 const READY_PROGRAM_LIMIT: Duration = Duration::from_secs(5);
 
@@ -151,7 +152,7 @@ impl Node {
 
     pub async fn status(&self, leader: Option<&LeaderSource>, limit: Duration) -> io::Result<NodeStatus> {
         let (deadline, ready) = (Instant::now() + limit, &self.description.ready);
-        let checked = within(limit, self.check_ready()).await;
+        let checked = within(limit, self.check_ready(self.ready_pause(limit))).await;
         checked.map_err(|error| io::Error::new(error.kind(), format!("`ready` is {ready}: {error}")))?;
         self.ask_leader(leader, deadline, limit).await
     }
@@ -175,7 +176,15 @@ impl Node {
         Ok(NodeStatus { role, leader: (!leader.is_empty()).then_some(leader), ..NodeStatus::default() })
     }
 
-    async fn check_ready(&self) -> io::Result<()> {
+    /// Returns a fifth of the time for which the node has been asked, so that a measured start is at most that much too long.
+    /// The pause is a part of the question, and has to leave most of its `limit` to the command.
+    fn ready_pause(&self, limit: Duration) -> Duration {
+        let waited = self.questions.asked_since.get().map(Instant::elapsed).unwrap_or_default();
+        (waited / 5).min(limit / 4).clamp(READY_PAUSE_MIN, READY_PAUSE_MAX)
+    }
+
+    /// A command that fails is followed by `pause`.
+    async fn check_ready(&self, pause: Duration) -> io::Result<()> {
         let host = self.control.ip();
         match &self.description.ready {
             Ready::Missing | Ready::Running => Ok(()),
@@ -189,7 +198,7 @@ impl Node {
                 let limit = self.command_limit;
                 let question = async move {
                     let answer = errand.run(limit).await;
-                    sleep(if answer.is_ok() { Duration::ZERO } else { READY_PAUSE }).await;
+                    sleep(if answer.is_ok() { Duration::ZERO } else { pause }).await;
                     answer
                 };
                 self.questions.ready.ask(question).await?;
@@ -203,7 +212,10 @@ impl Node {
     pub async fn check_health(&self) -> io::Result<()> {
         let ready = &self.description.ready;
         let Ready::Command(command) = ready else {
-            return self.check_ready().await.map_err(|error| io::Error::other(format!("`ready` is {ready}: {error}")));
+            return self
+                .check_ready(Duration::ZERO)
+                .await
+                .map_err(|error| io::Error::other(format!("`ready` is {ready}: {error}")));
         };
         self.ready_errand(command).run(Duration::MAX).await?;
         self.questions.is_ready.store(true, Relaxed);

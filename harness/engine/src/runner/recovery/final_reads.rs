@@ -143,7 +143,7 @@ impl<'a> FinalReads<'a> {
             tokio::select! {
                 biased;
                 () = told(stop) => break,
-                () = self.clients.prepare(&mut *client) => {}
+                _ = self.clients.prepare(&mut *client) => {}
             }
             let Some(position) = lock(asking).left.reads.pop_front() else { break };
             // A client may have a timeout of its own that is shorter than the wait.

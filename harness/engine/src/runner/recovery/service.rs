@@ -18,8 +18,10 @@ use tokio::{sync::mpsc, time::sleep};
 pub(crate) const KEY: &str = "whitewater:probe";
 /// No workload has so many holders of leases.
 const FIRST_HOLDER: u64 = 1_000_000_000;
-/// The time between two attempts.
+/// The least time between two attempts.
 const PAUSE: Duration = Duration::from_millis(100);
+/// Each attempt may start a program, so the pause grows to a tenth of the time so far, up to this.
+const PAUSE_MAX: Duration = Duration::from_millis(500);
 /// How long an operation after the workload may take at least. Much more would look like a standstill of the machine.
 const PATIENCE: Duration = Duration::from_millis(500);
 
@@ -100,7 +102,8 @@ pub(crate) async fn await_service(
                 if next >= limit + starting {
                     break;
                 }
-                sleep(PAUSE).await;
+                // The attempts before the limit stay close together, so that a late recovery still counts.
+                sleep((start.elapsed() / 10).min((limit + starting - next) / 4).clamp(PAUSE, PAUSE_MAX)).await;
             }
             last
         }

@@ -44,6 +44,8 @@ use tokio::{
 const PAUSE_AFTER_REFUSAL: Duration = Duration::from_millis(20);
 /// The same for a client that stays at a node which has been refusing for long. It must not use up the rate.
 const PAUSE_AFTER_REFUSALS: Duration = Duration::from_millis(200);
+/// A client gets that pause, too, if its program has failed to start more often than this in a row.
+const QUICK_STARTS_MAX: u32 = 2;
 /// The least time between the ends of two short pauses, so that many clients do not flood a cluster that is down.
 const RETRY_INTERVAL: Duration = Duration::from_millis(5);
 
@@ -213,12 +215,14 @@ impl Clients {
         // With fewer clients than nodes, a return could take the last client from the only node that serves.
         let returns = !stays && homes <= self.concurrency;
         let mut has_left = false;
+        let mut failed_starts = 0;
         loop {
-            tokio::select! {
+            let is_prepared = tokio::select! {
                 biased;
-                () = self.prepare(&mut *client) => {}
+                is_prepared = self.prepare(&mut *client) => is_prepared,
                 () = told(&shift.stop) => break,
-            }
+            };
+            failed_starts = if is_prepared || client.moves_on() { 0 } else { failed_starts + 1 };
             // Only one idle process at a time waits for the generator. The others queue for the lock in the order of their
             // arrival, which distributes the operations evenly.
             let turn = shift.turn.lock().await;
@@ -274,7 +278,7 @@ impl Clients {
             } else if is_unavailable && stays && client.moves_on() {
                 client = self.client(process);
             }
-            if is_stuck && stays {
+            if is_stuck && stays || failed_starts > QUICK_STARTS_MAX {
                 let _no_restart = time::timeout(PAUSE_AFTER_REFUSALS, restart.clone().changed()).await;
             } else if is_unavailable {
                 sleep_until(shift.next_retry().into()).await;
@@ -295,13 +299,19 @@ impl Clients {
         (self.homes - (own + self.homes - wanted) % self.homes) as u64
     }
 
-    pub(crate) async fn prepare(&self, client: &mut dyn Client) {
+    /// Returns whether the client is ready.
+    pub(crate) async fn prepare(&self, client: &mut dyn Client) -> bool {
         let start = Instant::now();
         let mut preparing = client.prepare();
         // A client that is ready at once has not started anything, even if the machine was slow just then.
-        if poll_immediate(&mut preparing).await.is_none() && preparing.await {
+        if let Some(is_ready) = poll_immediate(&mut preparing).await {
+            return is_ready;
+        }
+        let is_ready = preparing.await;
+        if is_ready {
             self.counts.start_ms.fetch_max(start.elapsed().as_millis() as u64, Ordering::Relaxed);
         }
+        is_ready
     }
 
     pub(crate) fn invoke(&self, process: ProcessId, invocation: &Invocation) -> io::Result<()> {

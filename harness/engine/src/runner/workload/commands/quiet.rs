@@ -11,6 +11,9 @@ use std::{
 };
 use tokio::time::sleep;
 
+/// The time between two looks until the first request of a simulation. Most commands make none, and each look is costly.
+const IDLE_POLL: Duration = Duration::from_millis(250);
+
 const SCRIPT: &str = r#"#!/bin/sh
 case $1 in '' | . | *.*.* | *[!0-9.]*) echo "usage: $0 SECONDS" >&2; exit 2 ;; esac
 request=${0%/*}/requests/$$-$1
@@ -34,8 +37,10 @@ impl CommandRunner<'_> {
     /// Serves the requests for as long as it is polled.
     pub async fn grant_quiet(&self) -> Infallible {
         let (activity, mut until) = (&self.cluster.activity, Instant::now());
+        let mut pause = if self.cluster.test().deterministic { IDLE_POLL } else { POLL };
         loop {
             for request in fs::read_dir(self.folder.join("requests")).into_iter().flatten().flatten() {
+                pause = POLL;
                 let seconds = request.file_name().to_str().and_then(|name| name.split_once('-')?.1.parse().ok());
                 let time = Duration::try_from_secs_f64(seconds.unwrap_or_default()).unwrap_or(TIME_LIMIT_MAX);
                 activity.is_quiet.send_replace(true);
@@ -45,7 +50,7 @@ impl CommandRunner<'_> {
                 until = until.max(Instant::now() + time.min(TIME_LIMIT_MAX) + 5 * POLL);
             }
             activity.is_quiet.send_if_modified(|is_quiet| Instant::now() >= until && std::mem::take(is_quiet));
-            sleep(POLL).await;
+            sleep(pause).await;
         }
     }
 }
