@@ -6,7 +6,7 @@ use nix::{
     sys::{
         resource::{Resource, getrlimit},
         signal::{SigSet, Signal, kill},
-        wait::waitpid,
+        wait::{WaitStatus, waitpid},
     },
     unistd::{ForkResult, Pid, fork},
 };
@@ -46,12 +46,19 @@ impl Forked {
         }
     }
 
-    /// Waits until the process ends by itself.
+    /// Waits until the process ends, and returns the signal that has killed it.
     #[doc(hidden)]
-    pub fn wait(self) {
-        while waitpid(self.0, None) == Err(Errno::EINTR) {}
+    pub fn wait(self) -> Option<Signal> {
+        let signal = loop {
+            match waitpid(self.0, None) {
+                Err(Errno::EINTR) => {}
+                Ok(WaitStatus::Signaled(_, signal, _)) => break Some(signal),
+                _ => break None,
+            }
+        };
         // Its ID is free for another process, which must not be killed.
         mem::forget(self);
+        signal
     }
 
     pub fn pid(&self) -> u32 {

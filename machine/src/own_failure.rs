@@ -15,6 +15,9 @@ pub enum Part {
     Assertions,
     /// Starting a program.
     Start,
+    /// Tracing a program of an image, which ends with its tracer.
+    #[doc(hidden)]
+    Tracer,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -35,6 +38,7 @@ impl fmt::Display for OwnFailure {
             Part::Output => "save the output",
             Part::Assertions => "save the assertions",
             Part::Start => "start a program",
+            Part::Tracer => "trace a program",
         };
         let node = self.node.as_ref().map(|node| format!(" of {node}")).unwrap_or_default();
         write!(f, "Whitewater failed to {job}{node}: {}", self.error)

@@ -7,6 +7,7 @@ use super::{
         IdKind::{self, Group, User},
     },
     memory::Memory,
+    rename::{PathAt, Rename},
 };
 use crate::{
     cpu::register,
@@ -20,6 +21,9 @@ use std::mem::offset_of;
 const BEGIN: i32 = i32::from_be_bytes(*b"WUSR");
 /// With this version, capget(2) fills one structure, and with later ones two.
 const CAPABILITY_VERSION_1: u32 = 0x1998_0330;
+
+/// The crate `libc` lacks this number for aarch64.
+const RENAMEAT: libc::c_long = if cfg!(target_arch = "x86_64") { 264 } else { 38 };
 
 /// Asks the tracer of this thread to emulate its IDs, which the user namespace must map. Fails with EPERM without such a
 /// tracer.
@@ -51,6 +55,7 @@ enum Request {
     GetIpcOwner { permissions: u64 },
     SetIpcOwner,
     GetPeer { peer: u64, length: u64 },
+    Rename(Rename),
 }
 
 /// The number of a call, the positions and values of the arguments that it must have, and the decoder of its arguments.
@@ -70,6 +75,10 @@ static PATTERNS: &[Pattern] = &[
     (libc::SYS_lchown, &[], |it| Request::SetFileOwner { user: id(it[1]), group: id(it[2]) }),
     (libc::SYS_fchown, &[], |it| Request::SetFileOwner { user: id(it[1]), group: id(it[2]) }),
     (libc::SYS_fchownat, &[], |it| Request::SetFileOwner { user: id(it[2]), group: id(it[3]) }),
+    #[cfg(target_arch = "x86_64")]
+    (libc::SYS_rename, &[], |it| rename([libc::AT_FDCWD as u64, it[0], libc::AT_FDCWD as u64, it[1]], 0)),
+    (RENAMEAT, &[], |it| rename([it[0], it[1], it[2], it[3]], 0)),
+    (libc::SYS_renameat2, &[], |it| rename([it[0], it[1], it[2], it[3]], it[4] as u32)),
     (libc::SYS_getuid, &[], |_| Request::GetReal(User)),
     (libc::SYS_getgid, &[], |_| Request::GetReal(Group)),
     (libc::SYS_geteuid, &[], |_| Request::GetEffective(User)),
@@ -112,6 +121,14 @@ fn id(argument: u64) -> Option<u32> {
 
 fn field(structure: u64, offset: usize) -> u64 {
     structure.wrapping_add(offset as u64)
+}
+
+fn rename([old_directory, old_path, new_directory, new_path]: [u64; 4], flags: u32) -> Request {
+    Request::Rename(Rename {
+        old: PathAt { directory: old_directory as i32, address: old_path },
+        new: PathAt { directory: new_directory as i32, address: new_path },
+        is_exchange: flags & libc::RENAME_EXCHANGE != 0,
+    })
 }
 
 fn file_status(status: u64) -> Request {
@@ -212,7 +229,8 @@ impl Call {
                 }
             }
             Request::SetIpcOwner if result == Err(Errno::EINVAL) => {}
-            Request::SetFileOwner { .. } | Request::SetIpcOwner => return result,
+            Request::Rename(rename) if result == Err(Errno::EXDEV) => rename.complete(thread)?,
+            Request::SetFileOwner { .. } | Request::SetIpcOwner | Request::Rename(_) => return result,
             _ if result.is_err() => return result,
             Request::GetCapabilities { header, sets } => hide_capabilities(memory, own, header, sets)?,
             Request::SetCapabilities { sets } => {

@@ -20,6 +20,19 @@ impl Memory {
         if count == local.iov_len.cast_signed() { Ok(()) } else { Err(Errno::EFAULT) }
     }
 
+    /// Returns the bytes before the first zero.
+    pub fn read_string(self, address: u64, buffer: &mut [u8]) -> nix::Result<&[u8]> {
+        for (length, address) in (0..buffer.len()).zip(address..) {
+            // An aligned number does not reach into the next page, which may be unmapped.
+            let [number] = self.read(address & !3)?;
+            buffer[length] = number.to_ne_bytes()[(address & 3) as usize];
+            if buffer[length] == 0 {
+                return Ok(&buffer[..length]);
+            }
+        }
+        Err(Errno::ENAMETOOLONG)
+    }
+
     pub fn write(self, address: u64, numbers: &[u32]) -> nix::Result<()> {
         let local = libc::iovec { iov_base: numbers.as_ptr().cast_mut().cast(), iov_len: size_of_val(numbers) };
         let remote = libc::iovec { iov_base: address as *mut _, ..local };

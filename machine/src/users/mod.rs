@@ -9,6 +9,7 @@ mod tracer;
 
 pub(crate) use threads::Threads;
 
+use crate::own_failure::{FirstError, OwnFailure, Part};
 use nix::errno::Errno;
 use std::{fs::File, io, process::Command, sync::Arc};
 use whitewater_linux::{
@@ -22,13 +23,34 @@ pub(crate) enum User {
     Real {
         owner: Owner,
         namespace: Arc<File>,
+        is_always_traced: bool,
+        tracer_error: Arc<FirstError>,
     },
     Simulated(Owner),
 }
 
 impl User {
     pub fn real(owner: Owner) -> io::Result<User> {
-        Ok(User::Real { owner, namespace: Arc::new(namespace::create(owner)?) })
+        Ok(User::Real {
+            owner,
+            namespace: Arc::new(namespace::create(owner)?),
+            is_always_traced: owner.user == Owner::ROOT.user,
+            tracer_error: Arc::default(),
+        })
+    }
+
+    /// Gives each command a tracer, even if its IDs need none.
+    pub fn trace_always(&mut self) {
+        if let User::Real { is_always_traced, .. } = self {
+            *is_always_traced = true;
+        }
+    }
+
+    pub fn own_failure(&self, node: &str) -> Option<OwnFailure> {
+        match self {
+            User::Real { tracer_error, .. } => tracer_error.failure(Part::Tracer, Some(node)),
+            User::Simulated(_) => None,
+        }
     }
 }
 
@@ -37,21 +59,19 @@ impl User {
 /// Its earlier steps must have entered its other namespaces, with a `/proc`, and a clock must follow it already.
 pub(crate) fn run_as(command: &mut Command, user: &User, groups: &[u32]) {
     let (owner, steps, emulator) = match user {
-        User::Real { owner, namespace } => {
-            (*owner, vec![Step::Enter(Arc::clone(namespace))], real_emulator(*owner, groups))
+        User::Real { owner, namespace, is_always_traced, tracer_error } => {
+            let emulator = if *is_always_traced || groups.iter().any(|other| *other != owner.group) {
+                let stream = tracer::start(Arc::clone(tracer_error));
+                Emulator::Tracer(stream.map_err(|error| Errno::try_from(error).unwrap_or(Errno::EAGAIN)))
+            } else {
+                Emulator::NotNeeded
+            };
+            (*owner, vec![Step::Enter(Arc::clone(namespace))], emulator)
         }
         User::Simulated(owner) => (*owner, namespace::steps(*owner), Emulator::Simulator),
     };
     before_exec::add(command, steps);
     users::emulate(command, emulator, owner, groups.to_vec());
-}
-
-fn real_emulator(owner: Owner, groups: &[u32]) -> Emulator {
-    if owner.user == Owner::ROOT.user || groups.iter().any(|other| *other != owner.group) {
-        Emulator::Tracer(tracer::start().map_err(|error| Errno::try_from(error).unwrap_or(Errno::EAGAIN)))
-    } else {
-        Emulator::NotNeeded
-    }
 }
 
 #[cfg(test)]

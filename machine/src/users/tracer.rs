@@ -6,10 +6,12 @@
 #![allow(unsafe_code)]
 
 use super::Threads;
+use crate::own_failure::FirstError;
 use std::{
     io,
     net::Shutdown,
     os::{fd::AsRawFd, unix::net::UnixStream},
+    sync::Arc,
     thread,
 };
 use whitewater_linux::{
@@ -17,13 +19,19 @@ use whitewater_linux::{
     tracee::{Event, Tracee},
 };
 
-/// Returns the stream for [`whitewater_linux::users::Emulator::Tracer`].
-pub(super) fn start() -> io::Result<UnixStream> {
+/// Returns the stream for [`whitewater_linux::users::Emulator::Tracer`]. `error` is set if the tracer is killed.
+pub(super) fn start(error: Arc<FirstError>) -> io::Result<UnixStream> {
     let (ours, theirs) = UnixStream::pair()?;
     let mut threads = Threads::new();
     // SAFETY: `serve` makes only system calls, uses the room that `threads` has, and creates its errors from numbers.
     let process = unsafe { Forked::start(&[theirs.as_raw_fd()], || drop(serve(&mut threads, &theirs))) }?;
-    thread::Builder::new().name("users".to_owned()).spawn(move || process.wait())?;
+    thread::Builder::new().name("users".to_owned()).spawn(move || {
+        if let Some(signal) = process.wait() {
+            error.note(&io::Error::other(format!(
+                "its tracer was ended by {signal}, from outside of this test or for want of memory"
+            )));
+        }
+    })?;
     Ok(ours)
 }
 

@@ -86,6 +86,11 @@ pub trait NodeNetwork: Send + Sync {
     /// See [`World::clear_memory`].
     fn clear_memory(&self, _node: &str) {}
 
+    /// Returns the first failure of the parts that [`NodeNetwork::place`] gives to the programs of a node.
+    fn own_failure(&self, _node: &str) -> Option<OwnFailure> {
+        None
+    }
+
     /// Makes a command start its process in the node's part of the network.
     fn place(&self, _node: &str, _command: &mut Command) {}
 
@@ -457,7 +462,8 @@ impl World for ProcessWorld {
     fn own_failures(&self) -> Vec<OwnFailure> {
         let of_disks = self.devices.disks.iter().filter_map(|(node, disk)| disk.own_failure(node));
         let processes = self.members.iter().flat_map(Member::processes);
-        of_disks.chain(processes.filter_map(|process| process.own_failure())).collect()
+        let of_network = self.members.iter().filter_map(|member| self.network.own_failure(&member.spec.name));
+        of_disks.chain(of_network).chain(processes.filter_map(|process| process.own_failure())).collect()
     }
 
     fn last_output(&self, node: &str) -> String {

@@ -41,6 +41,7 @@ use crate::{
     launch::CannotStart,
     lock,
     net::{Links, Subnet, Switch},
+    own_failure::OwnFailure,
     power::Supply,
     view::{self, Registration},
 };
@@ -292,6 +293,11 @@ impl NodeNetwork for SwitchedNetwork {
         if let Err(error) = cleared {
             crate::warnings::warn(&format!("{node}: its shared memory cannot be cleared: {error}"));
         }
+    }
+
+    fn own_failure(&self, node: &str) -> Option<OwnFailure> {
+        let view = view::find(self.client_address(node).ip(), view::Viewer::Node)?;
+        container::Instance::of(&view)?.user.own_failure(node)
     }
 
     fn place(&self, node: &str, command: &mut Command) {

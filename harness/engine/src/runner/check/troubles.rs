@@ -43,6 +43,8 @@ pub(crate) fn of_cluster(cluster: &Cluster, clock: Clock) -> Vec<Trouble> {
     let failures = cluster.own_failures().into_iter().map(|failure| {
         let harm = match failure.part {
             Part::Output => Harm::Nothing,
+            // The end of the program may have been noticed before that of its tracer.
+            Part::Tracer => ANY_PROGRAM,
             Part::Assertions | Part::Start => programs(failure.time),
             // A node with a damaged disk can make the whole cluster give wrong answers.
             _ => Harm::Everything { since: clock.time(failure.time) },

@@ -4,13 +4,15 @@ use super::{Container, dns, root::show};
 use crate::{
     mounts::{self, forbid_writes},
     users::{self, User},
-    view::{ASSERTIONS, SEARCH_PATH},
+    view::{ASSERTIONS, SEARCH_PATH, View},
     world::{
         kernel::kernel,
         sandbox::{Files, Namespace, memory::SHARED_MEMORY, roots},
     },
 };
+use nix::sys::statfs::{OVERLAYFS_SUPER_MAGIC, statfs};
 use std::{
+    any::Any,
     collections::BTreeMap,
     ffi::{CString, OsString},
     fmt,
@@ -33,7 +35,7 @@ pub(crate) struct Instance {
     pub container: Container,
     hostname: String,
     namespace: Namespace,
-    user: User,
+    pub user: User,
     /// The mount points other than volumes. Those of Whitewater's own folders may lie in a volume, too, such as `/tmp`.
     pub(super) mount_points: Vec<PathBuf>,
     /// The mount points that hold the node's disk in use, in the order in which they were mounted.
@@ -47,6 +49,10 @@ impl fmt::Debug for Instance {
 }
 
 impl Instance {
+    pub fn of(view: &View) -> Option<&Instance> {
+        (view.instance()? as &dyn Any).downcast_ref()
+    }
+
     /// Moves this thread's mount namespace into the root folder of a node. `data` is its data folder, and `names` has the
     /// host names of all nodes.
     pub(in crate::world) fn enter(
@@ -77,8 +83,13 @@ impl Instance {
             }
         }
         mounts::detach_old_root()?;
-        let user =
+        let mut user =
             kernel().isolate_processes(Owner { user: container.account.user, group: container.account.group })?;
+        // Only a tracer can rename the directories of an overlay.
+        let mut changeable = container.bind_mounts().filter(|(_, target)| !container.read_only.contains(*target));
+        if changeable.any(|(_, target)| statfs(target).is_ok_and(|it| it.filesystem_type() == OVERLAYFS_SUPER_MAGIC)) {
+            user.trace_always();
+        }
         kernel().protect_settings()?;
 
         let hostname = container.hostname.as_deref().unwrap_or(node).to_owned();

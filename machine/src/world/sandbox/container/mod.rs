@@ -3,13 +3,14 @@
 //! | file | job |
 //! | --- | --- |
 //! | `root` | builds the root folder of each node, before a simulation starts |
-//! | `sources`, `survey` | the files that mounts show. Changes to them go to memory |
+//! | `sources`, `survey`, `mount_table` | the files that mounts show. Changes to them go to memory |
 //! | `instance` | enters a root folder, and starts programs in it |
 //! | `volumes` | mounts folders of the node's disk |
 //! | `dns` | resolves the names of nodes |
 
 pub(super) mod dns;
 mod instance;
+mod mount_table;
 pub(super) mod root;
 mod sources;
 mod survey;

@@ -2,6 +2,7 @@
 
 use super::{
     Mount,
+    mount_table::MountTable,
     survey::{Survey, has_runs},
 };
 use crate::{
@@ -13,7 +14,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     fs::{self, File, Permissions},
     io,
-    os::unix::fs::{MetadataExt, PermissionsExt, symlink},
+    os::unix::fs::{PermissionsExt, symlink},
     path::{Path, PathBuf},
     time::SystemTime,
 };
@@ -22,6 +23,7 @@ pub(super) struct Sources {
     /// A folder in memory.
     folder: PathBuf,
     entries: usize,
+    mounts: MountTable,
     /// The writable copy of each path of the machine, by the path as the user has written it.
     copies: BTreeMap<PathBuf, PathBuf>,
     shared: BTreeMap<String, PathBuf>,
@@ -32,7 +34,13 @@ impl Sources {
     pub fn create(folder: PathBuf, paths: &BTreeMap<PathBuf, PathBuf>) -> io::Result<Sources> {
         fs::create_dir(&folder)?;
         mount_memory(&folder, &MEMORY_OPTIONS)?;
-        let mut sources = Sources { folder, entries: 0, copies: BTreeMap::new(), shared: BTreeMap::new() };
+        let mut sources = Sources {
+            folder,
+            entries: 0,
+            mounts: MountTable::read()?,
+            copies: BTreeMap::new(),
+            shared: BTreeMap::new(),
+        };
         let all = BTreeSet::from_iter(paths.values().map(PathBuf::as_path));
         for outermost in all.iter().filter(|path| !path.ancestors().skip(1).any(|above| all.contains(above))) {
             let copy = sources.new_entry();
@@ -85,31 +93,35 @@ impl Sources {
         if !status.is_dir() {
             return copy_entry(source, copy);
         }
-        // An overlay starts at once, but a program cannot rename the folders that it finds there.
+        // An overlay starts at once, but only a tracer can rename the folders that a program finds there.
         let survey = Survey::of(source);
         if survey.can_be_copied {
             return copy_tree(source, copy, &has_runs);
         }
         fs::create_dir(copy)?;
-        let layer = self.new_entry();
-        let error = match mount_overlay(&mounts::open(source)?, &layer, copy) {
-            Ok(()) => {
-                survey.runs.iter().try_for_each(|runs| mount_memory(&copy.join(runs), "mode=755"))?;
-                return fs::set_permissions(copy, status.permissions());
+        // An overlay does not show the mounts in its folder, so each entry beside them gets its own.
+        if !self.mounts.has_foreign_mount_in(source) {
+            match mount_overlay(&mounts::open(source)?, &self.new_entry(), copy) {
+                Ok(()) => {
+                    survey.runs.iter().try_for_each(|runs| mount_memory(&copy.join(runs), "mode=755"))?;
+                    return fs::set_permissions(copy, status.permissions());
+                }
+                // Linux refuses some file systems, and may refuse a project with the disks of another run.
+                Err(error) if error.kind() == io::ErrorKind::InvalidInput => {}
+                Err(error) => return Err(error),
             }
-            Err(error) => error,
-        };
-        // Linux refuses a folder with mounts in it, such as a project with the disks of another run.
-        if error.kind() != io::ErrorKind::InvalidInput {
-            return Err(error);
         }
+        // `sorted_names` would take a closed folder for an empty one.
+        fs::read_dir(source)?;
         for name in sorted_names(source)? {
             let entry = source.join(&name);
-            let is_mounted = fs::symlink_metadata(&entry).map_or(true, |it| it.is_dir() && it.dev() != status.dev());
             let copy = copy.join(name);
-            match if is_mounted || has_runs(&entry) { fs::create_dir(copy) } else { self.show_copy(&entry, &copy) } {
+            let is_hidden = self.mounts.is_own(&entry) || has_runs(&entry);
+            match if is_hidden { fs::create_dir(copy) } else { self.show_copy(&entry, &copy) } {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-                shown => shown?,
+                shown => {
+                    shown.map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", entry.display())))?
+                }
             }
         }
         fs::set_permissions(copy, status.permissions())

@@ -13,7 +13,7 @@ use nix::{
     errno::Errno,
     mount::{MntFlags, umount2},
 };
-use std::{any::Any, collections::BTreeMap, fs, io, net::IpAddr, path::Path};
+use std::{collections::BTreeMap, fs, io, net::IpAddr, path::Path};
 
 /// Prepares the container with this address for a start, if there is one. Its disk must be mounted.
 pub fn mount_volumes(address: IpAddr) -> io::Result<()> {
@@ -39,7 +39,7 @@ pub fn unmount_volumes(address: IpAddr) -> io::Result<()> {
 
 fn in_container(address: IpAddr, work: impl FnOnce(&Instance, &Path) -> io::Result<()> + Send) -> io::Result<()> {
     let Some(view) = view::find(address, Viewer::Node) else { return Ok(()) };
-    let Some(instance) = view.instance().and_then(|it| (it as &dyn Any).downcast_ref()) else { return Ok(()) };
+    let Some(instance) = Instance::of(&view) else { return Ok(()) };
     view.run(|| work(instance, &view.data))
 }
 
