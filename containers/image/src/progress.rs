@@ -18,19 +18,22 @@ pub struct Progress {
 pub(crate) enum Step {
     Reading,
     Waiting,
+    Checking { total_bytes: u64 },
+    Counting { total_bytes: u64 },
     Unpacking { total_bytes: u64 },
 }
 
 impl fmt::Display for Progress {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (reference, done) = (&self.reference, self.bytes >> 20);
-        match self.step {
-            Step::Reading => write!(f, "reading an archive for the image {reference}: {done} MiB"),
-            Step::Waiting => write!(f, "waiting for another process that unpacks the image {reference}"),
-            Step::Unpacking { total_bytes } => {
-                write!(f, "unpacking the image {reference}: {done} of {} MiB", total_bytes.div_ceil(1 << 20))
-            }
-        }
+        let (work, total_bytes) = match self.step {
+            Step::Reading => return write!(f, "reading an archive for the image {reference}: {done} MiB"),
+            Step::Waiting => return write!(f, "waiting for another process that unpacks the image {reference}"),
+            Step::Checking { total_bytes } => ("checked", total_bytes),
+            Step::Counting { total_bytes } => ("measured", total_bytes),
+            Step::Unpacking { total_bytes } => ("written", total_bytes),
+        };
+        write!(f, "unpacking the image {reference}: {done} of {} MiB {work}", total_bytes.div_ceil(1 << 20))
     }
 }
 

@@ -1,4 +1,4 @@
-//! Decodes and checks the layers of an image in one pass each.
+//! Checks the layers of an image, and then writes their files. The cheapest checks come first.
 
 use crate::{
     Limit, Problem,
@@ -17,33 +17,65 @@ use std::{
 
 /// Creates `root`. After an error, its content is unchecked and must not be used.
 pub fn unpack(source: &Source, manifest: &Manifest, root: &Path, reporter: &mut Reporter) -> Result<(), Problem> {
-    reporter.begin(Step::Unpacking { total_bytes: stored_bytes(source, manifest)? });
+    let total_bytes = stored_bytes(source, manifest)?;
+    reporter.begin(Step::Checking { total_bytes });
+    check_stored_digests(source, manifest, reporter)?;
+    reporter.begin(Step::Counting { total_bytes });
+    check_limits(source, manifest, reporter)?;
+    reporter.begin(Step::Unpacking { total_bytes });
+    write(source, manifest, root, reporter)
+}
+
+fn check_stored_digests(source: &Source, manifest: &Manifest, reporter: &mut Reporter) -> Result<(), Problem> {
+    for (number, (layer, diff_id)) in (1..).zip(manifest.layers.iter().zip(manifest.document.diff_ids())) {
+        let expected = match &layer.digest {
+            Some(digest) => digest,
+            // Only its content has a digest.
+            None if format_of(source, &layer.path)?.is_compressed() => continue,
+            None => diff_id,
+        };
+        let mut input = Hashing::new(reporter.counting(source.open(&layer.path)?));
+        io::copy(&mut BufReader::with_capacity(BUFFER_BYTES, &mut input), &mut io::sink())
+            .map_err(Problem::in_stream)?;
+        input.digest().verify(expected, &format!("layer {number}"))?;
+    }
+    Ok(())
+}
+
+fn check_limits(source: &Source, manifest: &Manifest, reporter: &mut Reporter) -> Result<(), Problem> {
+    let (mut total_bytes, mut total_entries) = (0, 0);
+    for layer in &manifest.layers {
+        let format = format_of(source, &layer.path)?;
+        let mut input = reporter.counting(source.open(&layer.path)?);
+        entries::read_all(padded(format.decoder(&mut input)?), &mut total_bytes, |_| {
+            Limit::Entries.add(&mut total_entries, 1)
+        })?;
+    }
+    Ok(())
+}
+
+/// The digests of the content also show a source that has changed since its check.
+fn write(source: &Source, manifest: &Manifest, root: &Path, reporter: &mut Reporter) -> Result<(), Problem> {
     let mut tree = Tree::create(root)?;
     let mut total_bytes = 0;
-    let mut apply = |tar: &mut dyn Read| {
-        let mut tar = Hashing::new(tar);
-        // Some builders leave out the padding of the last file.
-        let padded = BufReader::with_capacity(BUFFER_BYTES, &mut tar).chain(io::repeat(0).take(1024));
-        tree.begin_layer();
-        entries::read_all(padded, &mut total_bytes, |entry| tree.apply(entry)).map(|()| tar.digest())
-    };
-    for (index, (layer, diff_id)) in manifest.layers.iter().zip(manifest.document.diff_ids()).enumerate() {
-        let format = Format::of(source.open(&layer.path)?).map_err(Problem::in_stream)?;
+    for (number, (layer, diff_id)) in (1..).zip(manifest.layers.iter().zip(manifest.document.diff_ids())) {
+        let format = format_of(source, &layer.path)?;
         let mut input = reporter.counting(source.open(&layer.path)?);
-        let (content, stored) = if format.is_compressed() {
-            let mut input = Hashing::new(input);
-            let content = apply(&mut format.decoder(&mut input)?)?;
-            (content, input.digest())
-        } else {
-            let content = apply(&mut input)?;
-            (content.clone(), content)
-        };
-        if let Some(expected) = &layer.digest {
-            stored.verify(expected, &format!("layer {}", index + 1))?;
-        }
-        content.verify(diff_id, &format!("the content of layer {}", index + 1))?;
+        let mut tar = Hashing::new(format.decoder(&mut input)?);
+        tree.begin_layer();
+        entries::read_all(padded(&mut tar), &mut total_bytes, |entry| tree.apply(entry))?;
+        tar.digest().verify(diff_id, &format!("the content of layer {number}"))?;
     }
     tree.finish().map_err(Problem::writing(root))
+}
+
+fn format_of(source: &Source, layer: &str) -> Result<Format, Problem> {
+    Format::of(source.open(layer)?).map_err(Problem::in_stream)
+}
+
+/// Some builders leave out the padding of the last file.
+fn padded(tar: impl Read) -> impl Read {
+    BufReader::with_capacity(BUFFER_BYTES, tar).chain(io::repeat(0).take(1024))
 }
 
 /// Refuses all that shows without reading a layer.

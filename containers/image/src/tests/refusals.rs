@@ -62,6 +62,18 @@ fn entries_without_a_meaning_are_refused() {
     }
 }
 
+#[test]
+fn the_last_layer_is_checked_before_the_first_is_written() {
+    let fixture = Fixture::new();
+    let unwritable = tar(&[("a", Symlink(""))]);
+    let huge = header("huge", EntryType::Regular, 1 << 40);
+    assert!(matches!(problem(fixture.unpack(&[&unwritable, huge.as_bytes()])), Problem::TooLarge(Limit::Bytes)));
+    let last = marked("a");
+    fixture.tag("only", fixture.manifest(&document(&[&unwritable, &last]), &[&unwritable, &last]));
+    fixture.write(&format!("layout/blobs/sha256/{}", crate::Digest::of(&last).hex()), marked("b"));
+    assert!(matches!(problem(fixture.load("layout")), Problem::WrongDigest { .. }));
+}
+
 proptest! {
     #![proptest_config(seeded())]
 
