@@ -7,7 +7,7 @@ use super::{
 use crate::{Failure, exit::Exit};
 use std::{cell::Cell, fs, path::PathBuf};
 use whitewater_engine::system::{System, missing};
-use whitewater_model::{machine::raise_open_files, store::RunDir, test::RunSpec};
+use whitewater_model::{labels::NodeLabels, machine::raise_open_files, store::RunDir, test::RunSpec};
 use whitewater_plan::{Options, TestOptions, config::Span, promise, registry, system_file};
 use whitewater_search::series::Host;
 use whitewater_systems::doctor;
@@ -86,6 +86,8 @@ fn system(
     writable(&test)?;
     let folder = folder(&test.out, "doctor")?;
     let run = RunDir::new(fs::canonicalize(&folder).map_err(Failure::machine)?);
+    let labels = NodeLabels::of(&test);
+    let print = |line: &str| print(&labels.apply(line));
     let is_wrong = Cell::new(false);
     let is_complete = interruptible(async |mut interrupt| {
         let stop = interrupt.clone();

@@ -151,7 +151,10 @@ fn a_service_that_stays_unhealthy_is_accused_and_a_slow_one_is_not() {
 fn doctor_restarts_each_role_of_a_system_without_a_workload() {
     let system = stack(&[("web", IDLE, "ready = ['test', '-e', '{data}/once']"), ("migrate", "true", "job = true")]);
     let said = system.run("doctor --system system.toml", 0);
-    assert!(said.contains("role web: n1 was ready") && said.contains("role migrate: it has exited with 0"), "{said}");
+    assert!(
+        said.contains("role web: n1 (web) was ready") && said.contains("role migrate: it has exited with 0"),
+        "{said}"
+    );
 }
 
 #[test]
@@ -160,6 +163,36 @@ fn a_service_that_fails_some_seconds_after_its_restart_is_noticed() {
     let ready = "ready = ['test', '!', '-e', '{data}/sick']";
     let late = stack(&[("web", &format!("[ -e again ] && sleep 8 && : > sick; {IDLE}"), ready)]);
     assert_says(&with_fault(late, "nemesis = 'kill'"), SCHEDULE, 1, &["stayed unhealthy"]);
-    let quits = stack(&[("web", &format!("[ -e again ] || {IDLE}"), "supervised = true")]);
-    assert_says(&with_fault(quits, "nemesis = 'kill'"), SCHEDULE, 0, &["web still exited and was restarted"]);
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_loop_of_exits_with_0_fails_only_if_it_lasts_and_needs_a_fault() {
+    let killed = |script: &str| with_fault(stack(&[("web", script, "supervised = true")]), "nemesis = 'kill'");
+    assert_says(
+        &killed(&format!("[ -e again ] || {IDLE}; echo locked")),
+        SCHEDULE,
+        3,
+        &["keeps exiting with 0", "locked"],
+    );
+    assert_says(&killed("[ -e again ] || sleep 20"), SCHEDULE, 0, &["web still exited and was restarted"]);
+    let lock_expires =
+        format!("[ -e again ] && (( EPOCHSECONDS < $(<lock) + 25 )) && exit; echo $EPOCHSECONDS >lock; {IDLE}");
+    assert_says(&killed(&lock_expires), SCHEDULE, 0, &[]);
+    let fails = killed(&format!("[ -e again ] || {IDLE}; sleep 8; exit 1"));
+    assert_says(&fails, "--schedule faults.toml --time-limit 50s", 1, &["keeps failing under its supervisor"]);
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_node_that_is_never_ready_again_gets_its_time_only_once() {
+    let keys = "ready = ['grep', '-q', 'first', '{data}/state']\nstart_limit = '40s'";
+    let system = with_fault(
+        stack(&[("web", &format!("[ -e again ] || echo first >state; sleep 0.5; : >state; {IDLE}"), keys)]),
+        "nemesis = 'kill'",
+    );
+    let said = system.run(&format!("test --system system.toml --deterministic --seed 1 {SCHEDULE}"), 1);
+    let (before, _) = said.split_once(" verdict ").expect("a verdict");
+    let seconds: f64 = before.split_whitespace().nth_back(1).and_then(|time| time.parse().ok()).expect("a time");
+    assert!((43.0..50.0).contains(&seconds), "{said}");
 }

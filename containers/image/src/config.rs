@@ -8,6 +8,9 @@ use std::{
     path::{Path, PathBuf},
 };
 
+/// Docker's default for the interval and the timeout of a health check, in ns.
+pub(crate) const DEFAULT_TIME: u64 = 30_000_000_000;
+
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Config {
@@ -25,6 +28,8 @@ pub struct Config {
     pub health_check: Option<Vec<String>>,
     /// The longest time after a start until Docker would call the container unhealthy.
     pub health_limit_ms: Option<u64>,
+    /// The time for one check; `None` for the default.
+    pub health_timeout_ms: Option<u64>,
     /// A name such as `SIGQUIT` or `SIGRTMIN+3`.
     pub stop_signal: Option<String>,
 }
@@ -97,6 +102,7 @@ impl Document {
             volumes: volumes.into_iter().filter(|volume| volume != Path::new("/")).collect(),
             ports: ports.into_iter().collect(),
             health_limit_ms: health_check.is_some().then(|| health.limit_ms()),
+            health_timeout_ms: Some(health.timeout / 1_000_000).filter(|time| *time > 0),
             health_check,
             stop_signal: given(settings.stop_signal).as_deref().map(signal_name),
         }
@@ -116,7 +122,6 @@ impl HealthCheck {
     }
 
     fn limit_ms(&self) -> u64 {
-        const DEFAULT_TIME: u64 = 30_000_000_000;
         const DEFAULT_RETRIES: u64 = 3;
         let or = |value: u64, default| if value == 0 { default } else { value };
         let attempt = or(self.interval, DEFAULT_TIME).saturating_add(or(self.timeout, DEFAULT_TIME));

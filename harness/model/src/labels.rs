@@ -61,8 +61,9 @@ impl NodeLabels {
                 continue;
             }
             let mut places = sentence.match_indices(node).map(|(start, _)| start..start + node.len());
-            if let Some(place) = places.find(|place| is_word(sentence, place) && !self.is_quoted(sentence, place.start))
-            {
+            if let Some(place) = places.find(|place| {
+                is_word(sentence, place) && !self.is_label(sentence, place) && !self.is_quoted(sentence, place.start)
+            }) {
                 mentions.insert(place.end, role);
             }
         }
@@ -82,6 +83,11 @@ impl NodeLabels {
             *sentence = self.apply(sentence);
         }
         reason
+    }
+
+    /// A role can have the name of a node, as in `n4 (n1)`.
+    fn is_label(&self, sentence: &str, place: &Range<usize>) -> bool {
+        self.roles.iter().any(|(node, role)| sentence[..place.end].ends_with(&format!("{node} ({role}")))
     }
 
     fn is_quoted(&self, sentence: &str, position: usize) -> bool {
@@ -121,6 +127,12 @@ mod tests {
             assert_eq!([text, labelled].map(|text| several.apply(text)), [labelled; 2]);
             assert_eq!(labels(&["db"]).apply(text), text);
         }
+    }
+
+    #[test]
+    fn a_role_with_the_name_of_a_node_gets_no_label() {
+        let text = format!("n2 (n1) has the role {}", crate::words::role_name("n1"));
+        assert_eq!(labels(&["db", "n1"]).apply(&text), text);
     }
 
     #[test]

@@ -392,7 +392,7 @@ impl Test {
         let printed = self.printed();
         let mut test = Test { system_file, maelstrom, commands, binaries, upgrade_to, ..self };
         test.set_printed(printed);
-        test.set_containers(other.conventions().layouts.containers);
+        test.adopt_containers(other.conventions());
         test
     }
 

@@ -53,3 +53,10 @@ pub fn markdown<const N: usize>(head: [&str; N], rows: impl Iterator<Item = [Str
     let lines = [head.join(" | "), ["---"; N].join(" | ")].into_iter().chain(rows.map(|cells| cells.join(" | ")));
     lines.map(|line| format!("| {line} |\n")).collect()
 }
+
+/// Quotes the name of a role if a reader could take it for that of a node.
+#[doc(hidden)]
+pub fn role_name(role: &str) -> String {
+    let is_like_node = role.strip_prefix('n').is_some_and(|number| number.parse::<u32>().is_ok());
+    if is_like_node { format!("`{role}`") } else { role.to_owned() }
+}

@@ -2,7 +2,7 @@
 //! the set-up has a mistake. Otherwise the system has lost or damaged a file, and the failure counts.
 //!
 //! It also decides whether a command that hangs after the faults is meant to end, and whether something that has stopped
-//! working can be repeated at all.
+//! working can be repeated at all. The same goes for a node that keeps exiting with 0.
 
 use crate::{
     checker::Results,
@@ -13,8 +13,11 @@ use crate::{
     runner::{Observer, RunEvent, SetupProgress},
     shrink::cut::{beginning_before, retained},
     store::{RunDir, replace_json},
-    test::{Ability, KeepData, RunSpec, Test},
-    verdict::{Evidence, Gap, GapKind, Harm, RetryOutcome, Trouble, TroubleKind, Weight, has_outcome},
+    test::{Ability, HEALTH, KeepData, RunSpec, Test},
+    verdict::{
+        Accusation, End, Evidence, Gap, GapKind, Harm, Identity, Origin, RetryOutcome, Rule, Topic, Trouble,
+        TroubleKind, Weight, has_outcome,
+    },
 };
 use std::{
     fs,
@@ -28,6 +31,7 @@ const BEGINNING: &str = "a program may have failed to start after a fault, so th
 const PASSED: &str = "no program failed to start in a control run without faults, so the rule `set-up` excuses none";
 
 const OVERDUE: &str = "a command did not end after the faults, so the test runs again without faults";
+const LOOPING: &str = "a node keeps exiting with 0 after the faults, so the test runs again without faults";
 const SUSPECT: &str = "something did not work again after the faults, so the test runs again without faults";
 
 type Ended = Result<(Results, RunDir), Failure>;
@@ -67,6 +71,17 @@ pub async fn run<F: Future<Output = Ended>>(
         overdue.iter().for_each(|command| judge_hang(command, &ended, &mut evidence, &mut results));
         let _absent = fs::remove_dir_all(out);
     }
+    let has_loop = evidence.gaps.iter().any(|gap| looping_node(gap).is_some()) && !evidence.is_interrupted;
+    if has_loop {
+        tell(RunEvent::Warning(LOOPING.to_owned()));
+        let time_limit_ms = evidence.ends.iter().map(|end| end.time / 1_000_000).fold(test.time_limit_ms, u64::max);
+        let (control, _) = plan(test.with(|base| Test { pacing: None, time_limit_ms, ..base }), &[], u64::MAX, &folder);
+        let out = control.out.clone();
+        if let Ok((ended, control)) = run(control, Vec::new(), None).await {
+            judge_loops(&test, &Evidence::read(&control, &ended), &mut evidence, &mut results);
+        }
+        let _absent = fs::remove_dir_all(out);
+    }
     let suspects = evidence.retried(RetryOutcome::Suspect);
     let (requests, commands): (Vec<_>, Vec<_>) =
         suspects.iter().cloned().partition(|it| matches!(it, Ability::Request { .. }));
@@ -84,7 +99,7 @@ pub async fn run<F: Future<Output = Ended>>(
         }
         let _absent = fs::remove_dir_all(out);
     }
-    if evidence.failed_start.is_some() || !overdue.is_empty() || !suspects.is_empty() {
+    if evidence.failed_start.is_some() || has_loop || !overdue.is_empty() || !suspects.is_empty() {
         evidence.conclude(&mut results);
         replace_json(&folder.evidence(), &evidence).map_err(Failure::trouble)?;
         replace_json(&folder.results(), &results).map_err(Failure::trouble)?;
@@ -145,6 +160,43 @@ fn judge_hang(command: &str, control: &Ended, evidence: &mut Evidence, results: 
                 format!("{command} may hang, and the control run did not show whether it ends without faults");
             evidence.gaps.push(Gap::remark(GapKind::Operations, sentence, true));
         }
+    }
+}
+
+fn looping_node(gap: &Gap) -> Option<&str> {
+    match &gap.kind {
+        GapKind::Skipped { topic: Topic::RestartLoop { node } } => Some(node),
+        _ => None,
+    }
+}
+
+/// A role is meant to end if one of its nodes does so without faults. A control run that has failed decides nothing.
+fn judge_loops(test: &Test, control: &Evidence, evidence: &mut Evidence, results: &mut Results) {
+    evidence.is_interrupted |= control.is_interrupted;
+    if control.is_interrupted || !control.troubles.is_empty() || !control.accusations.is_empty() {
+        return;
+    }
+    for gap in std::mem::take(&mut evidence.gaps) {
+        let Some(node) = looping_node(&gap) else {
+            evidence.gaps.push(gap);
+            continue;
+        };
+        results.warnings.retain(|warning| *warning != gap.sentence);
+        let role = test.role_name(node);
+        let is_of_role = |end: &&End| end.node.as_ref().is_some_and(|other| test.role_name(other) == role);
+        if control
+            .ends
+            .iter()
+            .filter(is_of_role)
+            .any(|end| end.time > 0 && end.facts.excuse() == Some(Rule::Supervised))
+        {
+            continue;
+        }
+        let summary = format!("{}; in a run without faults, it stays up", gap.sentence);
+        let identity = Identity::Property { checker: HEALTH.to_owned(), property: format!("Restart loop of {role}") };
+        evidence
+            .accusations
+            .push(Accusation { origin: Origin::new(identity, Some(node)), ..Accusation::not_recovered(summary) });
     }
 }
 

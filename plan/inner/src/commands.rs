@@ -15,7 +15,6 @@ use whitewater_model::{
 
 /// The default of `--rate`. Each operation starts a program.
 pub(crate) const RATE: f64 = 10.0;
-const HELPER: &str = "helper_";
 const COMMANDS_MAX: usize = 1000;
 
 /// Returns the commands in this folder, and in those of the system's roles. `draft` is any test of the system.
@@ -66,9 +65,9 @@ fn names(folder: &Path, sees_machine: bool) -> Result<Vec<String>, String> {
         let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
         let is_executable = path.metadata().is_ok_and(|file| file.permissions().mode() & 0o111 != 0);
         match CommandKind::of(&name) {
-            _ if path.is_dir() || name.starts_with(HELPER) || name.starts_with('.') || name.ends_with('~') => {}
+            _ if path.is_dir() || CommandKind::is_ignored(&name) => {}
             None if is_executable => {
-                let prefixes = CommandKind::PREFIXES.map(|(prefix, _)| prefix).into_iter().chain([HELPER]);
+                let prefixes = CommandKind::PREFIXES.map(|(prefix, _)| prefix).into_iter().chain([CommandKind::HELPER]);
                 let start = name.split_inclusive('_').next().unwrap_or_default();
                 return Err(format!("the name of {name} does not say when it runs{}", nearest(start, prefixes)));
             }

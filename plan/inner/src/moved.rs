@@ -39,8 +39,8 @@ impl Recorded {
         self.test.system_file = Some(SystemFile { text: file.text, ..earlier });
         move_project(&mut self.test, &file.path);
         if named.is_some() {
-            let containers = system_file::profile(&self.test)?.conventions.layouts.containers;
-            self.test.set_containers(containers);
+            let conventions = system_file::profile(&self.test)?.conventions;
+            self.test.adopt_containers(conventions);
         }
         images::restore(&self.test)?;
         Ok(Some(sentence))
@@ -125,6 +125,11 @@ fn named_file(named: &Path, earlier: &SystemFile, test: &RunSpec) -> Result<Syst
         let test = test.with(|base| Test { system_file: Some(file.clone()), ..base });
         let system = system_file::system(&test)?;
         let mut conventions = system.profile(&test).conventions;
+        // Compose derives host names from the name of the checkout.
+        if !conventions.layouts.containers.is_empty() {
+            conventions.host_names.clear();
+            conventions.layouts.aliases.clear();
+        }
         // A repair gives a role another image.
         conventions.layouts.containers.clear();
         Ok::<_, String>((system.spec().roles.clone(), conventions))

@@ -78,14 +78,18 @@ fn one(run: &Run, checker: &str, violation: &Violation, is_summary_shown: bool) 
     let has_output = crate::violations::failed_program(&violation.property).is_some();
     let own = if has_output { violation.explanation.len().min(1) } else { violation.explanation.len() };
     let (sentences, output) = violation.explanation.split_at(own);
+    // Without a witness, the sentences may be the output of a program.
+    let label = |sentence: &String| {
+        if violation.witness == Witness::None { sentence.clone() } else { run.labels.apply(sentence) }
+    };
     html! {
         h3 { "✗ " (title(&violation.property)) " " small { "found by " (checker)
             @if let Some(time) = violation.time { ", at " (at(time)) } } }
         @if !is_summary_shown { p.accusation { (prose(&run.labels.apply(&violation.summary))) } }
         @match sentences {
             [] => {}
-            [only] => { p { (prose(only)) } }
-            _ => { ol { @for sentence in sentences { li { (prose(sentence)) } } } }
+            [only] => { p { (prose(&run.labels.apply(only))) } }
+            _ => { ol { @for sentence in sentences { li { (prose(&label(sentence))) } } } }
         }
         @if !output.is_empty() { pre { (output.join("\n")) } }
         @match &violation.witness {

@@ -1,10 +1,11 @@
 //! A node with an image behaves like a container.
 
-use super::{Config, MODES, Stack, words};
+use super::{Config, MODES, Stack, shell, words};
+use whitewater_model::shell::quote;
 
 const PROBE: &str = r#"#!/bin/sh
 echo "arguments $*"
-echo "user $(id -u) in $PWD on $(hostname)"
+echo "user $(id -u) in $PWD on $(hostname) or $(hostname -f)"
 echo "variables $A $B $HOME [$SECRET_OF_HOST]"
 chown -R app /bound && su app -c 'echo "became $(id -u):$(id -g)"'
 echo "volume $(cat /data/seed) $(cat /data/nested)"
@@ -25,6 +26,7 @@ services:
   app:
     image: probe
     hostname: box
+    domainname: shop.test
     environment: { B: "{own}" }
     volumes: ["./bound:/bound", "./bound:/again:ro", "./nested:/data/nested", "shared:/shared"]
     depends_on: { peer: { condition: service_healthy } }
@@ -67,7 +69,7 @@ fn a_probe_sees_the_settings_of_its_image_and_service_and_changes_no_file_of_the
     stack.build("probe", &config);
     let expected = [
         "arguments first {second}",
-        "user 0 in /data on box",
+        "user 0 in /data on box or box.shop.test",
         "variables image {own} /root []",
         "became 999:998",
         "volume files/data/seed project/nested",
@@ -191,5 +193,71 @@ fn a_mounted_project_of_any_size_has_no_runs_and_shares_a_new_folder() {
             assert_eq!(stack.output_of("n1"), "built\n", "{mode}");
             assert!(!stack.path("project/dist").exists());
         }
+    }
+}
+
+const RENAMES: &str = r#"
+#define _GNU_SOURCE
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+static void say(int result) { puts(result ? strerror(errno) : "renamed"); }
+int main(void) {
+    say(rename("/app/a", "/app/b"));
+    say(rename("/app/b", "/tmp/b"));
+    say(rename("app/c/", "app/new"));
+    int app = open("/app", O_RDONLY);
+    say(renameat2(app, "b", app, "d", RENAME_EXCHANGE));
+}
+"#;
+
+#[test]
+#[ignore = "needs BusyBox and a sandbox"]
+fn any_user_can_rename_the_folders_of_a_large_bind_mount() {
+    let stack = with_idle_driver("");
+    stack.write("renames.c", RENAMES);
+    shell(&format!("cc -static -o {} {}", quote(stack.path("files/bin/renames")), quote(stack.path("renames.c"))));
+    stack.write("files/bin/app", "#!/bin/sh\nrenames\ncd /app\necho $(ls -A)\ngrep . */in/file\nexec httpd -f\n");
+    stack.build("app", &Config { command: words("app"), ..Config::default() });
+    for name in ["a", "b", "c", "d"] {
+        stack.write(&format!("project/big/{name}/in/file"), name);
+    }
+    stack.write("project/big/c/large", &"x".repeat(40 << 20));
+    let expected = "Directory not empty\nInvalid cross-device link\nrenamed\nrenamed\na b d new\n\
+                    a/in/file:a\nb/in/file:d\nd/in/file:b\nnew/in/file:c\n";
+    stack.write("project/compose.yaml", "services: { app: { image: app, user: app, volumes: ['./big:/app'] } }");
+    for mode in MODES {
+        stack.test(&format!("--commands commands --nemesis none --time-limit 1s {mode}"), 0);
+        assert_eq!(stack.output_of("n1"), expected, "{mode}");
+        assert_eq!(stack.read("project/big/c/in/file"), "c");
+    }
+}
+
+#[test]
+#[ignore = "needs BusyBox and a sandbox"]
+fn a_large_bind_mount_shows_the_mounts_in_it() {
+    let stack = with_idle_driver("services: { app: { image: app, volumes: ['./a b:/app'] } }");
+    stack.write("files/bin/app", "#!/bin/sh\ncat /app/inner/file\nexec httpd -f\n");
+    stack.build("app", &Config { command: words("app"), ..Config::default() });
+    stack.write("project/a b/large", &"x".repeat(40 << 20));
+    stack.write("project/a b/inner/file", "covered");
+    let script = "mount -t tmpfs none a?b/inner && echo mounted >'a b/inner/file' && \
+                  WHITEWATER_IMAGES=$PWD/../images WHITEWATER_CACHE=$PWD/../cache ../whitewater test \
+                  --system compose.yaml --deterministic --commands commands --nemesis none --time-limit 1s";
+    shell(&format!("cd {} && unshare -rm sh -c {}", quote(stack.path("project")), quote(script)));
+    assert_eq!(stack.output_of("n1"), "mounted\n");
+}
+
+#[test]
+#[ignore = "needs BusyBox and a sandbox"]
+fn a_command_that_dies_with_its_tracer_is_not_accused() {
+    let stack = with_idle_driver("services: { app: { image: app } }\nx-whitewater: { commands: { on: app } }");
+    stack.build("app", &Config { command: words("httpd -f"), ..Config::default() });
+    let tracer = "$(awk '/^TracerPid/ && $2 { print $2 }' /proc/$$/status)";
+    for (victim, code) in [(tracer, 255), ("$$", 1)] {
+        stack.write("project/commands/serial_driver_idle", &format!("#!/bin/sh\nkill -KILL {victim}\nsleep 9\n"));
+        let said = stack.test("--commands commands --nemesis none --time-limit 2s", code);
+        assert_eq!(said.contains("its tracer was ended by SIGKILL"), code == 255, "{said}");
     }
 }

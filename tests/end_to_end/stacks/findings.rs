@@ -19,11 +19,15 @@ fn a_template_in_an_image_fails_and_replays_with_its_own_image_or_its_packed_fil
         stack.write(&format!("files/opt/antithesis/test/v1/{name}"), &format!("#!/bin/sh\n{line}\n"));
     };
     command("good/serial_driver_work", "true");
+    command("good/finaly_check", "false");
+    command("good/helper_sum", "false");
     command("bad/serial_driver_work", "cat /text/message; exit 1");
     let config = Config { command: words("server"), ..Config::default() };
     let digest = stack.build("app", &config);
     let options = "--deterministic --nemesis none --time-limit 1s";
-    assert!(stack.test(&format!("{options} --variant good"), 0).contains("only one of the test templates bad, good"));
+    let said = stack.test(&format!("{options} --variant good"), 0);
+    assert!(said.contains("only one of the test templates bad, good"), "{said}");
+    assert!(said.contains("no known prefix: good/finaly_check") && !said.contains("helper_sum"), "{said}");
     assert!(stack.test(&format!("{options} --variant bad"), 1).contains("the sum is wrong"));
     assert!(stack.read("project/runs/latest/test.json").contains(&digest));
     let run = stack.path("project/runs/latest").canonicalize().expect("a run");
@@ -33,6 +37,10 @@ fn a_template_in_an_image_fails_and_replays_with_its_own_image_or_its_packed_fil
     stack.build("app", &config);
     assert!(replay("--pack", 0).contains("with the images of the run"));
     replay("--system compose.yaml", 0);
+    for file in ["compose.yaml", "text/message"] {
+        stack.write(&format!("checkout/{file}"), &stack.read(&format!("project/{file}")));
+    }
+    replay("--system ../checkout/compose.yaml", 0);
     for folder in ["cache", "project/text"] {
         fs::remove_dir_all(stack.path(folder)).expect("a folder");
     }
@@ -96,5 +104,52 @@ fn a_health_check_that_fails_in_the_end_is_a_violation_although_the_scripts_pass
         stack.write("project/commands/serial_driver_work", &format!("#!/bin/sh\n{line}\n"));
         let said = stack.test("--deterministic --commands commands --nemesis pause --time-limit 4s", code);
         assert_eq!(said.contains("404 Not Found"), code == 1, "{said}");
+    }
+}
+
+const SLOW_CHECK: &str = r#"
+services:
+  web:
+    image: plain
+    command: sh -c '[ -e /once ] && touch /slow; touch /once; exec httpd -f'
+    healthcheck: { test: "[ ! -e /slow ] || sleep 7", timeout: 6s, interval: 1s }
+"#;
+
+#[test]
+#[ignore = "needs BusyBox and a sandbox"]
+fn a_health_check_has_to_keep_its_own_timeout() {
+    let stack = Stack::new();
+    stack.build("plain", &Config::default());
+    for (timeout, code) in [("6s", 1), ("8s", 0)] {
+        stack.write("project/compose.yaml", &SLOW_CHECK.replace("6s", timeout));
+        let said = stack.test("--deterministic --nemesis kill", code);
+        assert_eq!(said.contains("did not end within 6s"), code == 1, "{said}");
+    }
+}
+
+#[test]
+#[ignore = "needs BusyBox and a sandbox"]
+fn a_job_in_the_image_of_a_server_needs_no_health() {
+    let stack = Stack::new();
+    let health_check = Some(words("pidof httpd"));
+    stack.build("server", &Config { command: words("httpd -f"), health_check, ..Config::default() });
+    for (script, code, expected) in [("true", 0, "seed counts as a job"), ("httpd; sleep 1", 1, "ended by itself")] {
+        let seed = format!("image: server, command: [sh, -c, '{script}'], depends_on: [web]");
+        stack.write("project/compose.yaml", &format!("services: {{ web: {{ image: server }}, seed: {{ {seed} }} }}"));
+        let said = stack.test("--deterministic --nemesis none --time-limit 3s", code);
+        assert!(said.contains(expected), "{said}");
+    }
+}
+
+#[test]
+#[ignore = "needs BusyBox and a sandbox"]
+fn a_simulation_leaves_the_data_of_its_disks_only_if_it_is_kept() {
+    let stack = Stack::new();
+    stack.build("plain", &Config::default());
+    stack.write("project/compose.yaml", &WITH_JOB.replace("mkdir", "mkdir -p"));
+    for (keep, is_kept) in [("always", true), ("failed", false)] {
+        stack.test(&format!("--deterministic --nemesis kill,power --keep-data {keep}"), 0);
+        let exists = |name: &str| stack.path("project/runs/latest/nodes/n1").join(name).exists();
+        assert_eq!(["data", "data/site/page", "data.disk", "stdout"].map(exists), [is_kept, is_kept, false, true]);
     }
 }

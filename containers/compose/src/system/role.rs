@@ -141,6 +141,7 @@ impl Role<'_> {
     fn names(&mut self) {
         let Context { stack, names, .. } = self.context;
         self.set("hostname", self.service.hostname.as_str());
+        self.set("domainname", self.service.domainname.as_str());
         self.set("aliases", names.aliases(self.name));
         self.set("extra_hosts", json!(names.extra_hosts.get(self.name)));
         if self.service.container_name.is_empty() {
@@ -173,6 +174,9 @@ impl Role<'_> {
         if check.is_disabled() {
             return self.set("ready", "running");
         }
+        // Zero stands for the default.
+        let timeout = check.timeout.map(|Parsed(time)| *time).filter(|time| !time.is_zero());
+        self.set("health_timeout", timeout.map(super::time_text));
         let (form, words) = match &check.test {
             Some(script @ Strings::One(_)) => ("CMD-SHELL", script.as_slice()),
             Some(Strings::List(words)) if !words.is_empty() => (words[0].as_str(), &words[1..]),

@@ -48,6 +48,7 @@ pub(crate) struct Activity {
     pub reused_clients: std::sync::Mutex<BTreeMap<u64, Box<dyn Client>>>,
     /// The time of the last start of each node.
     pub(super) starts: std::sync::Mutex<BTreeMap<String, Instant>>,
+    pub first_starts: std::sync::Mutex<BTreeMap<String, Instant>>,
 }
 
 /// Passes operations beyond the rate to clients that wait for their turn.

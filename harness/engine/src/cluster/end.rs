@@ -124,11 +124,15 @@ impl Cluster {
 
     /// Returns whether nothing shows that a node is meant to keep running.
     pub(super) fn may_be_job(&self, node: &str) -> bool {
-        self.role_spec(node).lacks_health_check && self.first_ports(node).is_empty()
+        let role = self.role_spec(node);
+        if role.may_end_unchecked {
+            return !self.was_ever_ready(node);
+        }
+        role.lacks_health_check && self.first_ports(node).is_empty()
     }
 
     /// Returns when the last process of a node was started.
-    pub(super) fn begun(&self, node: &str) -> Instant {
+    pub(crate) fn begun(&self, node: &str) -> Instant {
         lock(&self.activity.starts).get(node).copied().unwrap_or_else(|| self.now())
     }
 

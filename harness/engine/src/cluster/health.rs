@@ -3,7 +3,10 @@
 
 use super::Cluster;
 use crate::{lock, span::Span, world::ProcessState};
-use std::time::{Duration, Instant};
+use std::{
+    fs, thread,
+    time::{Duration, Instant},
+};
 use tokio::time::timeout;
 
 /// The pause between two checks of a node.
@@ -17,7 +20,12 @@ const STEADY: Duration = Duration::from_secs(5);
 pub(super) struct Health {
     /// When the last check began, if it has succeeded.
     passed: Option<Instant>,
+    /// Whether that check took longer than it should.
+    is_slow: bool,
+    was_ever_ready: bool,
     failing_since: Option<Instant>,
+    /// The time of a restart after which the node has not become ready, while the fault only waited for it.
+    unready_since: Option<Instant>,
     /// The number of checks without a fault that have run out of time since the last quick success.
     timeouts: u32,
     overdue: Option<Unhealthy>,
@@ -44,6 +52,7 @@ impl Cluster {
         let (begun, limit) = (self.now(), self.health_limit());
         let timeouts = lock(&self.health).get(node).map_or(0, |health| health.timeouts);
         let patience = (FIRST_TIMEOUT * 2_u32.saturating_pow(timeouts)).min(limit);
+        let patience = self.enforced_timeout(node).map_or(patience, |time| time.min(patience));
         let answer = timeout(patience, self.ask_health(node)).await;
         let last_heal = self.activity.last_heal();
         let is_calm = *self.activity.faults.borrow() == 0 && last_heal <= Some(begun);
@@ -53,6 +62,8 @@ impl Cluster {
         let error = match answer {
             Ok(Ok(())) => {
                 (health.passed, health.failing_since) = (Some(begun), None);
+                health.unready_since = None;
+                health.is_slow = self.now() - begun > self.role_spec(node).health_timeout.unwrap_or(FIRST_TIMEOUT);
                 if self.now() - begun < FIRST_TIMEOUT {
                     health.timeouts = 0;
                 }
@@ -67,11 +78,45 @@ impl Cluster {
         health.passed = None;
         let first_failure = *health.failing_since.get_or_insert(begun);
         let since = last_heal.map_or(first_failure, |heal| heal.max(first_failure));
+        let since = health.unready_since.filter(|start| !self.activity.has_fault_after(*start)).unwrap_or(since);
         if is_calm && begun >= since + limit && health.overdue.is_none() {
             let last_output = self.last_output(node);
             health.overdue = Some(Unhealthy { node: node.to_owned(), since, error: error.clone(), last_output });
         }
         Err(error)
+    }
+
+    /// In a real run, the start of a check and the other work of the machine take time that the service is not to blame for.
+    fn enforced_timeout(&self, node: &str) -> Option<Duration> {
+        let stated = self.role_spec(node).health_timeout?;
+        if self.test.deterministic {
+            return Some(stated);
+        }
+        Some(stated.saturating_add(FIRST_TIMEOUT).saturating_mul(load_per_processor()))
+    }
+
+    pub(super) fn note_ready(&self, node: &str) {
+        let mut all = lock(&self.health);
+        let health = all.entry(node.to_owned()).or_default();
+        health.was_ever_ready = true;
+        health.unready_since = None;
+    }
+
+    pub(super) fn was_ever_ready(&self, node: &str) -> bool {
+        lock(&self.health).get(node).is_some_and(|health| health.was_ever_ready)
+    }
+
+    /// Notes that a fault has waited in vain for a node since its restart. If nothing else has hindered the node for the whole
+    /// limit, it does not get that time again.
+    pub(crate) fn note_unready(&self, node: &str, since: Instant) {
+        let activity = &self.activity;
+        let is_only_fault = *activity.faults.borrow() == 1 && activity.last_heal() <= Some(since);
+        let was_up = |other: &String| self.state(other) == ProcessState::Running && self.begun(other) <= since;
+        let are_others_up =
+            self.nodes().iter().all(|other| other == node || was_up(other) || self.has_completed(other));
+        if is_only_fault && are_others_up && self.now() >= since + self.health_limit() {
+            lock(&self.health).entry(node.to_owned()).or_default().unready_since = Some(since);
+        }
     }
 
     async fn ask_health(&self, node: &str) -> Result<(), String> {
@@ -124,9 +169,9 @@ impl Cluster {
         self.stops().iter().any(|stop| stop.exit.node == node && stop.exit.noticed > heal + STEADY)
     }
 
-    /// Returns whether the last check of a node has needed more than the usual time.
+    /// Returns whether the last check of a node has needed more than its timeout, or else than the usual time.
     pub(crate) fn has_slow_check(&self, node: &str) -> bool {
-        lock(&self.health).get(node).is_some_and(|health| health.passed.is_some() && health.timeouts > 0)
+        lock(&self.health).get(node).is_some_and(|health| health.passed.is_some() && health.is_slow)
     }
 
     pub(crate) fn has_unhealthy_node(&self) -> bool {
@@ -138,4 +183,12 @@ impl Cluster {
         let has_passed = |node: &String| lock(&self.health).get(node).is_some_and(|health| health.passed >= Some(time));
         self.nodes().iter().all(|node| has_passed(node) || self.has_completed(node))
     }
+}
+
+/// Returns the load average of the last minute for each processor, rounded up, and at least 1.
+fn load_per_processor() -> u32 {
+    let text = fs::read_to_string("/proc/loadavg").unwrap_or_default();
+    let load: f64 = text.split(' ').next().and_then(|load| load.parse().ok()).unwrap_or_default();
+    let processors = thread::available_parallelism().map_or(1, usize::from);
+    (load / processors as f64).ceil().max(1.0) as u32
 }

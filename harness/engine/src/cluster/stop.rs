@@ -114,7 +114,8 @@ impl Cluster {
 
     /// Returns whether a node has turned out to be a job. It gets no more faults, and need not be ready.
     pub fn has_completed(&self, node: &str) -> bool {
-        if !self.role_spec(node).lacks_health_check {
+        let role = self.role_spec(node);
+        if !role.lacks_health_check && !role.may_end_unchecked {
             return false;
         }
         self.ends_of(node).completed.contains(node)
@@ -250,7 +251,7 @@ impl Cluster {
     }
 
     /// Returns whether a node has stopped and is about to be started again.
-    pub(super) fn is_due(&self, node: &str) -> bool {
+    pub(crate) fn is_due(&self, node: &str) -> bool {
         let mut ends = self.ends();
         let refuses = ends.is_damaged(node) && ends.open(node).any(|stop| stop.is_restarted);
         ends.open(node).any(|stop| !stop.is_restarted)
@@ -265,13 +266,16 @@ impl Cluster {
             stop.is_restarted = true;
             has_noticed |= stop.error.is_none() && !stop.is_announced;
         }
-        lock(&self.activity.starts).insert(node.to_owned(), self.now());
+        let now = self.now();
+        lock(&self.activity.starts).insert(node.to_owned(), now);
+        lock(&self.activity.first_starts).entry(node.to_owned()).or_insert(now);
         has_noticed
     }
 
     pub(super) fn note_answer(&self, node: &str) {
         self.ends().open(node).filter(|stop| stop.is_restarted).for_each(|stop| stop.back = Some(self.now()));
         self.disk(node).inspect(|disk| disk.note_ready());
+        self.note_ready(node);
     }
 
     /// Undoes the damage over which a node has written nothing.

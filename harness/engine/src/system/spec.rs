@@ -39,6 +39,8 @@ pub struct SystemSpec {
     pub command_rules: CommandRules,
     /// All roles on whose nodes the files of `--commands` run. [`CommandRules::on`] is the first of them.
     pub roles_of_commands: Vec<String>,
+    /// The executable files in the test templates of images that never run.
+    pub unused_commands: BTreeSet<String>,
     /// The errors with which these files may fail under faults.
     pub expected_errors: Vec<Pattern>,
     /// Whether the command `first_` runs under faults.
@@ -67,6 +69,10 @@ pub struct RoleSpec {
     pub checks_only_start: bool,
     /// Whether the check has to succeed again after the faults of any workload.
     pub must_regain_health: bool,
+    /// The time after which a repeated check counts as failed.
+    pub health_timeout: Option<Duration>,
+    /// Whether the check may be meant for another program, so that an exit with 0 before its first success shows a job.
+    pub may_end_unchecked: bool,
 }
 
 impl RoleSpec {

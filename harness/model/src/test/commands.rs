@@ -25,6 +25,16 @@ pub enum CommandKind {
 }
 
 impl CommandKind {
+    /// The prefix of files that only other commands run.
+    #[doc(hidden)]
+    pub const HELPER: &str = "helper_";
+
+    /// Returns whether a name marks a helper, a hidden file or a backup.
+    #[doc(hidden)]
+    pub fn is_ignored(name: &str) -> bool {
+        name.starts_with(CommandKind::HELPER) || name.starts_with('.') || name.ends_with('~')
+    }
+
     pub const PREFIXES: [(&str, CommandKind); 7] = [
         ("first_", CommandKind::First),
         ("parallel_driver_", CommandKind::Parallel),

@@ -90,11 +90,13 @@ impl Test {
         named.map(|(source, seen)| (self.resolve(source), seen.to_owned())).chain(images).collect()
     }
 
-    /// Replaces the images of the roles, and their settings.
+    /// Replaces the images of the roles, their settings and their host names.
     #[doc(hidden)]
-    pub fn set_containers(&mut self, containers: BTreeMap<String, Container>) {
+    pub fn adopt_containers(&mut self, other: super::Conventions) {
         if let Some(conventions) = &mut self.stated_conventions {
-            conventions.layouts.containers = containers;
+            conventions.layouts.containers = other.layouts.containers;
+            conventions.layouts.aliases = other.layouts.aliases;
+            conventions.host_names = other.host_names;
         }
     }
 }

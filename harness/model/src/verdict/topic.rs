@@ -1,7 +1,7 @@
 //! The things that a run may leave unchecked, or excuse. A search counts its trials by them.
 
 use super::{Rule, Stall};
-use crate::checker::raft_messages::NAME as RAFT_MESSAGES;
+use crate::{checker::raft_messages::NAME as RAFT_MESSAGES, words::role_name};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
@@ -34,6 +34,9 @@ pub enum Topic {
     HealthAfterDamage,
     StillRestarting { role: String },
     SlowHealthCheck { role: String },
+    RestartLoop { node: String },
+    UncheckedJob { role: String },
+    UnusedCommands { files: Vec<String> },
     OneTemplate { templates: Vec<String> },
     // Only stored files have such a topic. It is shown and counted, and decides nothing.
     Retired { sentence: String },
@@ -90,14 +93,24 @@ impl fmt::Display for Topic {
             }
             Topic::NoHealthCheck { roles } => &format!(
                 "without a health check, it was enough for these roles to start and not to fail: {}",
-                roles.join(", ")
+                Vec::from_iter(roles.iter().map(|role| role_name(role))).join(", ")
             ),
             Topic::StillRestarting { role } => &format!(
-                "{role} still exited and was restarted after the last fault, which is right only if it is meant to end"
+                "{} still exited and was restarted after the last fault, which is right only if it is meant to end",
+                role_name(role)
             ),
             Topic::SlowHealthCheck { role } => {
-                &format!("the health check of {role} took over 5 s in the end; its own timeout is not enforced")
+                &format!("the health check of {} succeeded in the end, but was slow", role_name(role))
             }
+            Topic::RestartLoop { node } => &format!("node {node} keeps exiting with 0 after the faults"),
+            Topic::UncheckedJob { role } => &format!(
+                "{} counts as a job, because it exited with 0 before the health check of its image succeeded",
+                role_name(role)
+            ),
+            Topic::UnusedCommands { files } => &format!(
+                "these files of test templates never run, because their names have no known prefix: {}",
+                files.join(", ")
+            ),
             Topic::OneTemplate { templates } => {
                 &format!("a run has only one of the test templates {}; --variant chooses it", templates.join(", "))
             }

@@ -219,6 +219,11 @@ pub struct NodeDescription {
     pub(super) wall_clock_only: bool,
     #[serde(default)]
     pub ready: Ready,
+    /// The time after which a repeated check `ready` counts as failed.
+    pub(super) health_timeout: Option<Span>,
+    /// Whether `ready` is the check of an image whose own command the role does not run.
+    #[serde(skip)]
+    pub(super) has_foreign_check: bool,
     /// Prints the name of the node that leads, as the node that is asked knows it.
     pub leader: Option<CommandLine>,
     /// Prints the node's own copy of the data, or a hash of it.
@@ -238,7 +243,7 @@ pub struct NodeDescription {
     /// The host names that all nodes of this role share.
     #[serde(default)]
     pub(super) aliases: Vec<String>,
-    /// The next seven fields need this one.
+    /// The next eight fields need this one.
     pub(super) image: Option<String>,
     pub(super) entrypoint: Option<Vec<Template>>,
     pub(super) working_directory: Option<PathBuf>,
@@ -246,6 +251,7 @@ pub struct NodeDescription {
     #[serde(default)]
     pub(super) groups: Vec<String>,
     pub(super) hostname: Option<String>,
+    pub(super) domainname: Option<String>,
     #[serde(default)]
     pub(super) extra_hosts: BTreeMap<String, IpAddr>,
     #[serde(default)]

@@ -31,6 +31,9 @@ const OF_KERNEL: [&str; 3] = ["/dev", "/proc", "/sys"];
 /// The limit of Linux.
 const HOSTNAME_BYTES_MAX: usize = 64;
 
+/// Docker's default.
+const HEALTH_TIMEOUT: Duration = Duration::from_secs(30);
+
 /// The facts about the image of a role.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[doc(hidden)]
@@ -40,6 +43,9 @@ pub struct Pinned {
     pub account: Account,
     /// The names of the commands in each test template for Antithesis.
     pub templates: BTreeMap<String, Vec<String>>,
+    /// The executable files in these templates whose names do not say when they run, as `TEMPLATE/NAME`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unused_commands: Vec<String>,
 }
 
 /// A role whose image has still to be found.
@@ -105,6 +111,7 @@ impl Description {
             directory: node.working_directory.clone()?,
             environment: pinned.config.environment.clone(),
             hostname: node.hostname.clone(),
+            domainname: node.domainname.clone(),
             extra_hosts: node.extra_hosts.clone(),
             mounts: BTreeMap::new(),
             volumes: BTreeMap::new(),
@@ -189,6 +196,7 @@ impl Description {
 impl NodeDescription {
     fn apply(&mut self, config: &Config) {
         let literal = |words: &[String]| Vec::from_iter(words.iter().map(|word| Template::literal(word)));
+        let has_own_command = self.entrypoint.is_some() || self.command != CommandLine::default();
         // As in Docker, another entry point does not get the arguments of the image.
         let (entrypoint, arguments) = match &self.entrypoint {
             Some(own) => (own.clone(), Vec::new()),
@@ -198,8 +206,11 @@ impl NodeDescription {
         self.command = CommandLine::try_from([&entrypoint, arguments].concat()).unwrap_or_default();
         if self.ready == Ready::Missing && !self.job {
             let check = config.health_check.as_ref().and_then(|words| CommandLine::try_from(literal(words)).ok());
+            self.has_foreign_check = has_own_command && check.is_some();
+            self.health_timeout = self.health_timeout.or(config.health_timeout_ms.map(Duration::from_millis).map(Span));
             self.ready = check.map_or(Ready::Running, Ready::Command);
         }
+        self.health_timeout.get_or_insert(Span(HEALTH_TIMEOUT));
         let directory = self.working_directory.take().or_else(|| config.working_directory.clone());
         self.working_directory = Some(Path::new("/").join(directory.unwrap_or_default()));
         self.stop_signal = self.stop_signal.or_else(|| parse_stop_signal(config.stop_signal.as_ref()?).ok());
@@ -230,6 +241,7 @@ impl NodeDescription {
             ("user", self.user.is_some()),
             ("groups", !self.groups.is_empty()),
             ("hostname", self.hostname.is_some()),
+            ("domainname", self.domainname.is_some()),
             ("extra_hosts", !self.extra_hosts.is_empty()),
             ("read_only", !self.read_only.is_empty()),
         ];
@@ -278,6 +290,7 @@ impl NodeDescription {
         let lists = [
             ("host_names", Vec::from_iter(&self.host_names)),
             ("hostname", Vec::from_iter(&self.hostname)),
+            ("domainname", Vec::from_iter(&self.domainname)),
             ("aliases", Vec::from_iter(&self.aliases)),
             ("extra_hosts", Vec::from_iter(self.extra_hosts.keys())),
         ];

@@ -40,6 +40,7 @@ impl NodeDescription {
         }
         if self.ready == Ready::Missing {
             self.ready = first.ready.clone();
+            self.health_timeout = self.health_timeout.or(first.health_timeout);
         }
         if self.command.inherit(&first.command) {
             merged(&mut self.files, &first.files);

@@ -67,6 +67,9 @@ impl Description {
             if let Some(grace) = node.stop_grace.filter(|grace| grace.0 > STOP_GRACE_MAX) {
                 return mistake(&[&table[..], &["stop_grace"]].concat(), format!("`stop_grace` {grace} is over 24h"));
             }
+            if node.health_timeout.is_some_and(|time| time.0.is_zero()) {
+                return mistake(&[&table[..], &["health_timeout"]].concat(), "`health_timeout` must be above 0");
+            }
             if node.job {
                 check_job(&table, node)?;
             }

@@ -6,7 +6,7 @@ use super::{
 };
 use crate::{
     span::Span,
-    system::{Action, CommandRules, RoleSpec, SystemSpec},
+    system::{Action, CommandRules, Condition, Restart, RoleSpec, SystemSpec},
 };
 use std::collections::BTreeSet;
 
@@ -18,8 +18,8 @@ pub(super) fn of(name: String, description: &Description) -> SystemSpec {
     SystemSpec {
         program_names: program_names(description),
         roles: if are_nodes_alike { Vec::new() } else { description.all_roles() },
-        first_role: role(description, node),
-        other_roles: roles.iter().map(|(name, node)| (name.clone(), role(description, node))).collect(),
+        first_role: role(description, description.first_role(), node),
+        other_roles: roles.iter().map(|(name, node)| (name.clone(), role(description, name, node))).collect(),
         actions: actions
             .map(|(name, it)| Action { name: name.clone(), target: it.target, role: it.role.clone() })
             .collect(),
@@ -32,13 +32,15 @@ pub(super) fn of(name: String, description: &Description) -> SystemSpec {
             endings: commands.endings,
         },
         roles_of_commands,
+        unused_commands: description.pinned.values().flat_map(|pinned| pinned.unused_commands.clone()).collect(),
         expected_errors: commands.expected.clone(),
         has_faults_in_first: commands.faults_in_first,
         ..SystemSpec::new(name, "a system that its user has described", &[])
     }
 }
 
-fn role(description: &Description, node: &NodeDescription) -> RoleSpec {
+fn role(description: &Description, name: &str, node: &NodeDescription) -> RoleSpec {
+    let is_awaited = description.nodes().any(|(_, other)| other.depends_on.get(name) == Some(&Condition::Ready));
     RoleSpec {
         process_names: node.processes.keys().cloned().collect(),
         is_dependency: node.dependency && !node.job,
@@ -48,6 +50,8 @@ fn role(description: &Description, node: &NodeDescription) -> RoleSpec {
         stop_grace: node.stop_grace.map(|Span(time)| time),
         depends_on: description.start_conditions(node),
         lacks_health_check: node.ready == Ready::Running,
+        may_end_unchecked: node.has_foreign_check && !is_awaited && node.supervised != Restart::Always,
+        health_timeout: node.health_timeout.map(|Span(time)| time),
         checks_only_start: matches!(node.ready, Ready::Log(_)),
         must_regain_health: node.image.is_some(),
         exposed_ports: node.exposed_ports.clone(),

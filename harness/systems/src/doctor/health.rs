@@ -23,7 +23,9 @@ pub(super) async fn examine(test: &RunSpec, system: Arc<dyn System>, run: &RunDi
             } else {
                 restart(&cluster, node).await
             };
-            if !lines.say(&format!("role {}", test.role_name(node)), outcome) || cluster.has_crashed_node() {
+            if !lines.say(&format!("role {}", whitewater_model::words::role_name(test.role_name(node))), outcome)
+                || cluster.has_crashed_node()
+            {
                 break;
             }
         }

@@ -39,8 +39,11 @@ pub(crate) fn pin(text: String, folder: &Path, build_commands: &BTreeMap<String,
         };
         let refuse = |error: String| format!("{}: {error}", role.role);
         let account = image.account(role.user, role.groups).map_err(|error| refuse(error.to_string()))?;
-        let templates = templates::find(&image, &role, folder).map_err(refuse)?;
-        pinned.insert(role.role, Pinned { digest: image.digest, config: image.config, account, templates });
+        let templates::Found { templates, unused_commands } = templates::find(&image, &role, folder).map_err(refuse)?;
+        pinned.insert(
+            role.role,
+            Pinned { digest: image.digest, config: image.config, account, templates, unused_commands },
+        );
     }
     if !errors.is_empty() {
         return Err(Vec::from_iter(errors.into_values()).join("\n"));

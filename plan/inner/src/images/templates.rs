@@ -3,30 +3,44 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs,
+    os::unix::fs::PermissionsExt,
     path::{Path, PathBuf},
 };
 use whitewater_image::Image;
 use whitewater_model::test::{CommandKind, Layouts, TEMPLATES};
 use whitewater_systems::described::Unpinned;
 
-/// Returns the names of the commands in each template that a role sees. `project` is the folder of the system file.
-pub(super) fn find(image: &Image, role: &Unpinned, project: &Path) -> Result<BTreeMap<String, Vec<String>>, String> {
+#[derive(Default)]
+pub(super) struct Found {
+    /// The names of the commands in each template.
+    pub templates: BTreeMap<String, Vec<String>>,
+    /// The executable files whose prefix may be misspelt. Antithesis accepts such an image, so it is not refused.
+    pub unused_commands: Vec<String>,
+}
+
+/// Reads the templates that a role sees. `project` is the folder of the system file.
+pub(super) fn find(image: &Image, role: &Unpinned, project: &Path) -> Result<Found, String> {
+    let mut found = Found::default();
     // A job has ended before the first command.
     if role.is_job {
-        return Ok(BTreeMap::new());
+        return Ok(found);
     }
     let files = Files { image, role, project };
-    let mut templates = BTreeMap::new();
     for template in files.list(Path::new(TEMPLATES))? {
         let folder = Path::new(TEMPLATES).join(&template);
-        let is_file = |name: &str| files.locate(&folder.join(name)).is_some_and(|file| file.is_file());
-        let mut commands = files.list(&folder)?;
-        commands.retain(|name| CommandKind::of(name).is_some() && is_file(name));
-        if !commands.is_empty() {
-            templates.insert(template, Vec::from_iter(commands));
+        for name in files.list(&folder)? {
+            let status = files.locate(&folder.join(&name)).and_then(|file| file.metadata().ok());
+            let Some(status) = status.filter(|status| status.is_file() && !CommandKind::is_ignored(&name)) else {
+                continue;
+            };
+            if CommandKind::of(&name).is_some() {
+                found.templates.entry(template.clone()).or_default().push(name);
+            } else if status.permissions().mode() & 0o111 != 0 {
+                found.unused_commands.push(format!("{template}/{name}"));
+            }
         }
     }
-    Ok(templates)
+    Ok(found)
 }
 
 /// Returns the commands of the template with this path, if an image has it.

@@ -11,7 +11,7 @@ const buttons = {
   first: () => { zoom(data.violation - UNITS / 2, data.violation + UNITS / 2); moveTo(data.violation); },
 };
 for (const [id, action] of Object.entries(buttons)) document.getElementById(id).addEventListener('click', action);
-document.getElementById('first').disabled = data.violation === null;
+if (data.violation === null) document.getElementById('first').remove();
 for (const element of document.querySelectorAll('.scripted')) element.hidden = false;
 list.classList.add('live');
 drawn.forEach(listen);

@@ -6,7 +6,7 @@ use crate::{
     crash,
     mask::plain,
     runner::Clock,
-    verdict::{End, Identity, Judged, Origin, Stall, deadlock_of_node},
+    verdict::{End, Identity, Judged, Origin, Rule, Stall, deadlock_of_node},
 };
 
 /// The property that a node violates if it ends by itself.
@@ -14,7 +14,7 @@ pub const PROCESS_LIVENESS: &str = "Process Liveness";
 
 pub(crate) fn judge(ends: &[NodeEnd], clock: Clock) -> Judged {
     let crashes = ends.iter().filter(|end| end.facts.excuse().is_none());
-    let found = Vec::from_iter(crashes.map(|end| (violation(end, clock), origin(end))));
+    let found = Vec::from_iter(crashes.map(|end| (violation(end, ends, clock), origin(end))));
     let counts = [("exits", found.len() as u64)];
     Judged::of(found, counts, || "no node crashed by itself".to_owned())
 }
@@ -35,14 +35,19 @@ fn origin(end: &NodeEnd) -> Origin {
     Origin::new(Identity::of_end(&status, &output), Some(&end.node)).ended(Some(end.pid), &status, &output)
 }
 
-fn violation(end: &NodeEnd, clock: Clock) -> Violation {
+fn violation(end: &NodeEnd, all: &[NodeEnd], clock: Clock) -> Violation {
     let node = &end.node;
+    let previous = all.iter().rfind(|other| other.node == *node && other.noticed <= end.begun);
+    let is_repeated = previous.is_some_and(|it| it.status == end.status && it.facts.excuse() == Some(Rule::Supervised));
     let mut explanation = vec![match (end.status, end.facts.objection()) {
         (None, _) => format!("a thread of {node} waits for a lock, and no other one can ever run again"),
         _ if end.child.is_some() => {
             "a bad access counts in every process of a node, also if the node goes on".to_owned()
         }
         (Some(status), Some(objection)) => format!("{node} ended {objection}: {status}"),
+        (Some(status), None) if is_repeated => {
+            format!("{node} keeps failing under its supervisor, and its time to recover is over: {status}")
+        }
         (Some(status), None) => format!("{node} ended, and no fault or request to stop explains how: {status}"),
     }];
     if end.status.is_some_and(|status| status.success()) {

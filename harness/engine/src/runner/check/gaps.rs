@@ -17,7 +17,7 @@ use crate::{
     history::{Fault, Outcome},
     nemesis,
     runner::workload::{actors::kind_of, long_values},
-    test::Pacing,
+    test::{Pacing, TEMPLATES},
     verdict::{Gap, GapKind, LOGS, NETWORK, OWN_CHECK, PROCESSES, RECORD, Topic, Weight},
 };
 use std::collections::BTreeMap;
@@ -142,8 +142,27 @@ pub(crate) fn of_spared_roles(cluster: &Cluster, faults: &[Fault]) -> Option<Gap
             roles.push(role);
         }
     }
+    let roles = Vec::from_iter(roles.into_iter().map(crate::words::role_name));
     let sentence = format!("within --time-limit, not every nemesis hit these roles: {}", roles.join(", "));
     (!roles.is_empty()).then(|| Gap::remark(GapKind::Faults, sentence, false))
+}
+
+/// Returns the gaps for the parts of images that the run has not used.
+pub(crate) fn of_images(cluster: &Cluster) -> Vec<Gap> {
+    let test = cluster.test();
+    let mut topics = Vec::new();
+    for node in cluster.nodes() {
+        if cluster.role_spec(node).may_end_unchecked && cluster.has_completed(node) {
+            topics.push(Topic::UncheckedJob { role: test.role_name(node).to_owned() });
+        }
+    }
+    topics.dedup();
+    let files = Vec::from_iter(cluster.system().spec().unused_commands.iter().cloned());
+    let uses_template = test.commands.as_ref().is_some_and(|commands| commands.folder.starts_with(TEMPLATES));
+    if !files.is_empty() && (uses_template || test.checks_only_health()) {
+        topics.push(Topic::UnusedCommands { files });
+    }
+    topics.into_iter().map(|topic| Gap::skipped(topic, "")).collect()
 }
 
 /// Each nemesis that the user has named has to be tested. Of `all` or of a swarm, half are enough.

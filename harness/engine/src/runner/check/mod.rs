@@ -86,6 +86,7 @@ impl TestRun<'_> {
         troubles.extend(troubles::ended_from_outside(&exits, clock));
         troubles.extend(self.actors.troubles());
         progress.gaps.extend(self.actors.gaps());
+        progress.gaps.extend(gaps::of_images(self.cluster));
         progress.gaps.extend(gaps::of_spared_roles(self.cluster, &progress.faults));
 
         self.watchers.phase(Phase::Check);

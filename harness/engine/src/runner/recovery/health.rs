@@ -1,5 +1,6 @@
 //! The checker `health`: after the faults, the health check of each service has to succeed again.
 
+use super::restart_loop;
 use crate::{
     checker::{CheckResult, Violation, Witness},
     cluster::{
@@ -12,7 +13,7 @@ use crate::{
     span::Span,
     test::HEALTH,
     verdict::{Gap, Identity, Judged, Origin, Topic},
-    words::plural,
+    words::{plural, role_name},
 };
 use std::time::Duration;
 
@@ -44,6 +45,11 @@ pub(super) async fn check(cluster: &Cluster, nodes: &[String], clock: Clock, pro
     // A service may need the one that has the damage.
     let has_damage = cluster.nodes().iter().any(|node| cluster.has_damaged_data(node) || !nodes.contains(node));
     let is_accused = !unhealthy.is_empty() && !has_damage;
+    if unhealthy.is_empty() && !has_damage && !cluster.has_crashed_node() {
+        let services = nodes.iter().filter(|node| is_only_check || cluster.role_spec(node).must_regain_health);
+        let loops = join_all(services.map(|node| restart_loop::find(cluster, node))).await;
+        progress.gaps.extend(loops.into_iter().flatten());
+    }
     let judged = match unhealthy.first() {
         Some(Unhealthy { node, error, .. }) if has_damage => {
             let gap = Gap::skipped(Topic::HealthAfterDamage, &format!(" ({node}: {})", last_line(error)));
@@ -83,7 +89,7 @@ async fn observe(cluster: &Cluster, node: &str) -> Result<(), Unhealthy> {
 
 fn violation(unhealthy: &Unhealthy, cluster: &Cluster, clock: Clock) -> (Violation, Origin) {
     let Unhealthy { node, since, error, last_output } = unhealthy;
-    let role = cluster.test().role_name(node);
+    let role = role_name(cluster.test().role_name(node));
     let limit = Span(Duration::from_secs(cluster.health_limit().as_secs()));
     let mut explanation = vec![format!(
         "each check of {role} failed for {limit}, while no fault was in force; if it only needs longer, raise --recovery"
@@ -97,7 +103,11 @@ fn violation(unhealthy: &Unhealthy, cluster: &Cluster, clock: Clock) -> (Violati
     }
     let violation = Violation {
         property: format!("Health of {role}"),
-        summary: format!("{node} ({role}) stayed unhealthy for {limit}: {}", last_line(error)),
+        summary: format!(
+            "{node} ({}) stayed unhealthy for {limit}: {}",
+            cluster.test().role_name(node),
+            last_line(error)
+        ),
         explanation,
         time: Some(clock.time(*since)),
         witness: Witness::None,

@@ -7,6 +7,7 @@ mod health;
 pub(super) mod laggards;
 mod pacing;
 pub(super) mod replicas;
+mod restart_loop;
 pub(super) mod retry;
 pub(super) mod service;
 

@@ -111,11 +111,16 @@ impl Instance {
 
     fn write_names(&self, names: &[(IpAddr, &str)]) -> io::Result<()> {
         let extra = &self.container.extra_hosts;
-        let mut hosts = vec![(self.namespace.address.into(), self.hostname.as_str())];
+        // The first name of a line is the canonical one, which `hostname -f` prints.
+        let own_names = match &self.container.domainname {
+            Some(domain) => format!("{0}.{domain} {0}", self.hostname),
+            None => self.hostname.clone(),
+        };
+        let mut hosts = vec![(self.namespace.address.into(), own_names.as_str())];
         hosts.extend(extra.iter().map(|(name, address)| (*address, name.as_str())));
         // This file would always give the first node of a role. The name server takes turns.
         let is_unique = |name: &str| names.iter().filter(|(_, other)| *other == name).count() == 1;
-        let is_new = |name: &str| name != self.hostname && !extra.contains_key(name);
+        let is_new = |name: &str| own_names.split(' ').all(|own| own != name) && !extra.contains_key(name);
         hosts.extend(names.iter().filter(|(_, name)| is_unique(name) && is_new(name)));
         let lines = String::from_iter(hosts.iter().map(|(address, name)| format!("{address}\t{name}\n")));
         let files = [

@@ -55,6 +55,8 @@ pub struct Container {
     pub environment: BTreeMap<String, String>,
     /// `None` for the name of the node.
     pub hostname: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub domainname: Option<String>,
     pub extra_hosts: BTreeMap<String, IpAddr>,
     pub mounts: BTreeMap<PathBuf, Mount>,
     /// The folder in the node's data for each path. It begins as a copy of the files that it hides.
