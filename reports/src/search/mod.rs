@@ -1,5 +1,6 @@
 //! The result of a search as text, and in the files of its folder.
 
+mod branches;
 mod entry;
 mod functions;
 mod page;
@@ -11,7 +12,7 @@ pub use text::{brief_text, text};
 
 use crate::{
     Ended, Headline, Tone,
-    text::{count, plural},
+    text::{count, listed, plural},
 };
 use std::{fs, path::Path, time::Duration};
 use whitewater_model::{
@@ -60,7 +61,8 @@ fn evidence(finding: &Finding) -> String {
         false if finding.faults <= 1 => faults,
         false => format!("{faults}, not shrunk, so some may not matter"),
     };
-    let replays = finding.replays.map_or("not replayed".to_owned(), |rate| {
+    let unfinished = if finding.repeats_branch { "came back in a cold replay" } else { "not replayed" };
+    let replays = finding.replays.map_or(unfinished.to_owned(), |rate| {
         format!("came back in {} of {}", rate.shown, plural(rate.trials.into(), "replay", "replays"))
     });
     let rounds = if finding.rounds > 1 {
@@ -70,6 +72,14 @@ fn evidence(finding: &Finding) -> String {
     };
     let source = finding.source.as_ref().map(|name| format!(" (source: {name})")).unwrap_or_default();
     format!("seen in {trials}, first after {:.0} s{source}; {faults}; {replays}{rounds}", finding.first_s)
+}
+
+/// Names the findings for whose shrinking the search had no time.
+fn unshrunk(state: &State) -> Option<String> {
+    let findings = state.findings.iter().filter(|it| !it.is_accepted && !it.is_shrunk && it.faults > 1);
+    let numbers = Vec::from_iter(findings.map(|finding| finding.number.to_string()));
+    let noun = if numbers.len() == 1 { "finding" } else { "findings" };
+    (!numbers.is_empty()).then(|| format!("{noun} {}; `shrink` finds the faults that a run needs", listed(&numbers)))
 }
 
 /// Returns a sentence that says whether a longer search would still reach something new.
@@ -224,6 +234,21 @@ mod tests {
         assert!(page.contains("&lt;no answer&gt;") && page.contains("entry 1 matches nothing"));
         for report in [page, junit, brief_text(&state, folder.path())] {
             assert!(report.contains("in the variant safe") && report.contains("again"), "{report}");
+        }
+    }
+
+    #[test]
+    fn each_report_says_why_trials_started_cold_and_that_a_branch_differed() {
+        let branching = json!({
+            "branched": 4, "cold_because": {"no AIO": 2}, "refusal": "no AIO",
+            "difference": {"sentence": "", "cause": "checkpoint"},
+        });
+        let branching = serde_json::from_value(branching).expect("an account");
+        let state = State { deterministic_trials: 6, branching, ..State::default() };
+        for report in [brief_text(&state, Path::new("none")), page::page(&state, Path::new("none"), None)] {
+            for words in ["4 of 6 simulations", "2 trials started cold: no AIO", "went on without checkpoints"] {
+                assert!(report.contains(words), "{report}");
+            }
         }
     }
 

@@ -57,6 +57,8 @@ pub fn page(state: &State, folder: &Path, coverage: Option<&super::functions::Co
             @if let Some(profile) = &state.profile { "; " (profile) } "."
         }
         p { "Trials: " (ends(&state.account)) "." }
+        @let branches = super::branches::lines(state, true);
+        @if !branches.is_empty() { ul { @for line in &branches { li { (prose(line)) } } } }
         @if !state.findings.is_empty() { (verdict::list(&reason)) }
         @for warning in warnings(state) { p { (prose(&warning)) } }
         @for (kind, group) in state.groups() {

@@ -1,11 +1,11 @@
 //! The result of a search for a terminal.
 
 use super::{
-    ends,
+    branches, ends,
     entry::{Entry, Member, entries},
     events, evidence, headline, page, points,
     progress::Progress,
-    sources, trend, undecided, warnings, worlds,
+    sources, trend, undecided, unshrunk, warnings, worlds,
 };
 use crate::{
     Headline,
@@ -51,6 +51,10 @@ fn text_of(state: &State, folder: &Path, is_verbose: bool) -> String {
     if is_verbose {
         text += &statistics(state);
     }
+    for (position, line) in branches::lines(state, is_verbose).iter().enumerate() {
+        text += &row(if position == 0 { "branches" } else { "" }, line);
+    }
+    text.extend(unshrunk(state).map(|findings| row("not shrunk", &findings)));
     text += &row("not tested", &in_one_line(&untested(state), if is_verbose { usize::MAX } else { COLUMNS - BESIDE }));
     text.extend(warnings(state).iter().map(|warning| row("warning", warning)));
     text += &format!("{:BESIDE$}{}\n", "report", from_here(&folder.join(page::FILE)).display());

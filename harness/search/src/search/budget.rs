@@ -8,6 +8,10 @@ use std::time::{Duration, Instant};
 /// The share of the time for triage. One finding needs 10 to 30 trials to be shrunk, and this share has that many from a
 /// budget of a few minutes on.
 pub(super) const TRIAGE_SHARE: f64 = 0.35;
+/// The same while faults or crash points have had no try. Another bug is then worth more than a smaller finding.
+pub(super) const EARLY_TRIAGE_SHARE: f64 = 0.25;
+/// Triage may use its share of the first of so many parts of the budget at once.
+const ADVANCE_PARTS: u32 = 4;
 /// One trial should take at most one of so many parts of the budget.
 pub(super) const TRIAL_PARTS: u32 = 8;
 
@@ -57,8 +61,13 @@ impl Budget {
         if self.counts_trials() { self.time } else { self.total().saturating_sub(self.start.elapsed()) }
     }
 
-    pub fn left_for_triage(&self) -> Duration {
-        if self.counts_trials() { self.time } else { self.total().mul_f64(TRIAGE_SHARE).saturating_sub(self.triage) }
+    pub fn left_for_triage(&self, share: f64) -> Duration {
+        if self.counts_trials() { self.time } else { self.total().mul_f64(share).saturating_sub(self.triage) }
+    }
+
+    /// Returns whether triage has had more than this share of the time so far. The user may end a search at any time.
+    pub fn is_triage_ahead(&self, share: f64) -> bool {
+        !self.counts_trials() && self.triage > self.start.elapsed().max(self.total() / ADVANCE_PARTS).mul_f64(share)
     }
 
     /// Returns the time at which a trial that may take so long is interrupted.

@@ -1,13 +1,14 @@
 //! Compares simulations with real runs, if the search has chosen the simulator by itself. What fails in every simulation
 //! without faults, and in no real run, is a limit of the simulator. It is no finding, and the trials become real.
 
-use super::{Search, cost::Cost, ending::evidence_of, first_trials, task::Task};
+use super::{Search, branches::start_of, cost::Cost, ending::evidence_of, first_trials, task::Task};
 use crate::{
     exit::{Exit, Failure},
     history,
     series::{Outcome, Proposal, Series},
+    simulation::Start,
     store::{RunDir, replace_json},
-    test::{NetworkKind, RunSpec, Test},
+    test::{Equipment, NetworkKind, RunSpec, Test},
     verdict::{Accusation, Evidence, Harm, Identity, Trouble, TroubleKind, has_outcome},
 };
 use std::fs;
@@ -41,13 +42,19 @@ impl Comparison {
     }
 
     fn real(&self, test: &RunSpec) -> RunSpec {
-        test.with(|base| Test {
+        let mut real = test.with(|base| Test {
             deterministic: false,
             later_seed: None,
             awaits_files: false,
             network: self.network,
             ..base
-        })
+        });
+        // A shared start has clocks for the faults of other trials, and the machine may be unable to change real ones.
+        real.equipment.remove(&Equipment::Clocks);
+        real.branch_seed = None;
+        real.has_one_cpu = false;
+        real.branching = None;
+        real
     }
 
     /// Runs a test without its faults. Each simulation has its own chance, but the seed that chooses the commands stays.
@@ -82,6 +89,13 @@ struct Run {
 }
 
 impl Run {
+    fn is_failed_branch(&self) -> bool {
+        let has_failed = self.outcome.exit == Exit::Trouble
+            || !self.evidence.accusations.is_empty()
+            || !self.evidence.troubles.is_empty();
+        has_failed && start_of(&self.proposal.test, &self.outcome) != Start::Cold
+    }
+
     fn shows(&self, bug: &Accusation) -> bool {
         self.evidence.standing().iter().any(|it| it.is_same_bug(bug))
     }
@@ -164,6 +178,11 @@ impl Search<'_> {
     /// Finds out which of the new bugs of a deterministic test are limits of the simulator.
     fn compare(&mut self, test: &RunSpec, mut suspects: Vec<Accusation>) -> Result<(), Failure> {
         let is_ended = self.is_ended();
+        let mut branch = test.clone();
+        self.reuse_start(&mut branch);
+        let mut cold = test.clone();
+        cold.branching = None;
+        let test = &cold;
         let Some(comparison) = self.comparison.as_mut().filter(|_| !is_ended) else { return Ok(()) };
         suspects.retain(|it| !comparison.has_compared(it));
         if suspects.is_empty() || comparison.count == COMPARISONS_MAX {
@@ -172,7 +191,10 @@ impl Search<'_> {
         comparison.count += 1;
         let is_in_all = |runs: &[Run], bug: &Accusation| !runs.is_empty() && runs.iter().all(|run| run.shows(bug));
         // Most bugs need their faults, so one simulation usually decides.
-        let mut simulated = comparison.run(test, 0..1, 0);
+        let mut simulated = comparison.run(&branch, 0..1, 0);
+        if simulated.iter().any(Run::is_failed_branch) {
+            simulated = comparison.run(test, 0..1, 0);
+        }
         if suspects.iter().any(|bug| is_in_all(&simulated, bug)) {
             simulated.extend(comparison.run(test, 1..SIMULATIONS, 0));
         }
@@ -196,7 +218,9 @@ impl Search<'_> {
             let outcome = self.excused(&proposal, &outcome)?;
             if outcome.exit == Exit::Violation {
                 self.state.count_start(&proposal.test);
-                self.end_trial(Task::Measure { is_bearable: false }, &proposal, &outcome, Cost::default())?;
+                let task = Task::Measure { is_bearable: false };
+                self.count_branching(&task, &proposal.test, &outcome);
+                self.end_trial(task, &proposal, &outcome, Cost::default())?;
             }
             let _absent = fs::remove_dir_all(&proposal.test.out);
         }

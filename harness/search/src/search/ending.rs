@@ -1,7 +1,8 @@
 //! The end of a trial: everything that it has shown is counted, and its run is kept or deleted.
 
 use super::{
-    Finding, Search,
+    Finding, Observed, Search,
+    branches::start_of,
     calibration::rate_of,
     cost::Cost,
     feedback::Finished,
@@ -39,17 +40,13 @@ impl Search<'_> {
         let finished = Finished { proposal, outcome, run: folder, recording: Recording::of(folder), cost };
         self.log(&task, &finished)?;
         let evidence = evidence_of(outcome, folder);
-        let wanted = match task {
-            Task::Attempt(number, _) => self.state.findings.iter().find(|it| it.number == number).map(Finding::first),
-            _ => None,
-        };
         let facts = Facts {
             proposal,
             outcome,
             evidence: &evidence,
             has_crash_states: !finished.recording.states.is_empty(),
             accepted: &self.accepted,
-            wanted,
+            wanted: self.wanted_by(&task),
             stop: self.stop(),
         };
         let decisions = judge(&task, &facts);
@@ -63,6 +60,7 @@ impl Search<'_> {
         }
         let end = self.pass_to_triage(&task, &finished, decisions, &source)?;
         self.state.count(&end, task.is_drawn());
+        self.count_trusted(start_of(&proposal.test, outcome), outcome, &end);
         if let End::Undecided(kind, reason) = &end {
             self.keep_first(*kind, reason, proposal, run.as_deref())?;
         }
@@ -72,6 +70,12 @@ impl Search<'_> {
             self.save()?;
         }
         Ok(end)
+    }
+
+    /// Returns the first symptom of the finding that a trial shrinks or replays.
+    pub(super) fn wanted_by(&self, task: &Task) -> Option<&Observed> {
+        let Task::Attempt(number, _) = task else { return None };
+        self.state.findings.iter().find(|it| it.number == *number).map(Finding::first)
     }
 
     /// Adds a judged trial to the statistics, and shows it to the sources.

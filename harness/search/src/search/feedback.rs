@@ -9,6 +9,7 @@ use crate::{
     nemesis::Sighting,
     points::Recording,
     series::{Outcome, Proposal},
+    simulation::Start,
     span::Span,
     store::{RunDir, read_json},
     test::RunSpec,
@@ -65,6 +66,7 @@ impl Search<'_> {
             "source": source,
             "variant": test.variant,
             "seed": test.seed,
+            "branch_seed": test.branch_seed,
             "workload": test.workload,
             "faults": Vec::from_iter(proposal.faults.iter().map(|fault| fault.kind.full_name())),
             "time_limit_ms": test.time_limit_ms,
@@ -83,7 +85,7 @@ impl Search<'_> {
     pub(super) fn learn_from(&mut self, task: &Task, finished: &Finished<'_>, judged: &Judged) -> Result<(), Failure> {
         let Finished { proposal: proposal @ Proposal { test, faults, .. }, outcome, recording, .. } = finished;
         let run = RunDir::new(finished.run);
-        let observations: Observations = read_json(&run.observations()).unwrap_or_default();
+        let mut observations: Observations = read_json(&run.observations()).unwrap_or_default();
         self.note_functions(&run, &observations).map_err(Failure::trouble)?;
         let space = self.variants.of(&test.variant);
         if !matches!(task, Task::Explore { .. } | Task::Measure { .. })
@@ -94,7 +96,12 @@ impl Search<'_> {
         let prefix_ns = self.open_trial(task, test).and_then(|open| open.trial.prefix_ns);
         let trial = Trial { test: test.clone(), faults: faults.clone(), is_bearable: task.is_bearable(), prefix_ns };
         let cost = self.counted(finished.cost, outcome);
-        if test.deterministic && test.walk.is_none() && !trial.pauses_threads() && !cost.cpu.is_zero() {
+        // The counted calls of a branch include those before its checkpoint.
+        let start = record(outcome).filter(|_| !self.budget.counts_trials()).map(|record| record.start);
+        if let Some(Start::Branch { from_ns, .. }) = start {
+            observations.start_percent = 0;
+            self.checkpoint.costs.note_branch(&trial, cost, from_ns);
+        } else if test.deterministic && test.walk.is_none() && !trial.pauses_threads() && !cost.cpu.is_zero() {
             self.checkpoint.costs.note(&trial, cost, observations.start_percent);
         }
         let is_usual = judged.is_clean && trial.is_bearable && test.fail_over() == space.usual.fail_over();

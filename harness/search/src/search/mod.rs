@@ -3,7 +3,8 @@
 //! [`Search`] is the strategy of that series. Its first trials measure the system, and the lengths of all later faults are
 //! multiples of its failover. Then the `scheduler` divides the time between the `sources`, each of which is one technique.
 //! They `draw` their trials from a [`Space`], whose [`Planner`] makes the test. `triage` turns failures into findings, and
-//! [`State`] counts all outcomes and gives the verdict.
+//! [`State`] counts all outcomes and gives the verdict. Simulations share their `starts`, and `branches` checks those that go
+//! on from a checkpoint.
 //!
 //! # Real or deterministic trials
 //!
@@ -13,6 +14,7 @@
 //! with real trials, because a simulation cannot show everything.
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
+mod branches;
 #[allow(clippy::disallowed_methods)]
 mod budget;
 mod calibration;
@@ -33,6 +35,7 @@ mod run;
 mod scheduler;
 mod sources;
 mod space;
+mod starts;
 mod state;
 #[allow(clippy::disallowed_methods)]
 mod strategy;

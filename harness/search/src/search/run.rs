@@ -2,6 +2,7 @@
 
 use super::{
     Accepted, Limits, State, Variants,
+    branches::Branches,
     budget::Budget,
     calibration::Calibration,
     comparison::Comparison,
@@ -59,6 +60,7 @@ pub struct Search<'a> {
     pub(super) checkpoint: Checkpoint,
     pub(super) calibration: Calibration,
     pub(super) triage: Triage,
+    pub(super) branches: Branches,
     pub(super) functions: Functions,
     /// The trials that run, by their folder.
     pub(super) running: BTreeMap<PathBuf, Running>,
@@ -98,6 +100,7 @@ impl<'a> Search<'a> {
             folder,
             calibration: Calibration::default(),
             triage: Triage::default(),
+            branches: Branches::default(),
             running: BTreeMap::new(),
             last_line: Instant::now(),
             has_drawn: false,
@@ -113,6 +116,7 @@ impl<'a> Search<'a> {
     pub fn run(&mut self, series: &mut Series) -> Result<(), Failure> {
         (series.keep, series.is_verbose) = (Keep::All, false);
         (series.processor_share, series.jobs_max) = (PROCESSOR_SHARE, JOBS_MAX);
+        self.branches.are_allowed = true;
         self.state.is_finished = false;
         self.state.counts_trials = self.budget.counts_trials();
         self.state.requires_assertions = self.variants.first().usual.requires_assertions;
@@ -158,6 +162,7 @@ impl<'a> Search<'a> {
         }
         let drawn_before = self.state.drawn;
         self.search_worlds(series)?;
+        self.end_branches();
         let used = Vec::from_iter(self.sources.iter().filter(|name| self.state.sources.contains_key(*name)).cloned());
         if !used.is_empty() {
             self.state.gaps.add(Gap::ChosenSources { sources: used }, self.state.drawn - drawn_before);
@@ -210,6 +215,7 @@ impl<'a> Search<'a> {
         for number in Vec::from_iter(unfinished.map(|finding| finding.number)) {
             self.save_first_test(number, 0)?;
         }
+        self.resume_branches();
         self.settle(None, None)?;
         self.state.doubts.clone().iter().try_for_each(|doubt| self.begin_replays(doubt))
     }

@@ -2,19 +2,21 @@
 
 use super::{
     Search, Trial,
+    branches::{ColdReplay, HeldBranch},
     budget::TRIAL_PARTS,
     calibration::Measured,
     cost::{Cost, Effort},
     draw::Draw,
     state::Gap,
     task::Task,
+    trial::equip,
     worlds::record,
 };
 use crate::{
     exit::Failure,
-    nemesis::{self, PlannedFault},
+    nemesis::PlannedFault,
     series::{Outcome, Proposal, Strategy},
-    test::{Equipment, RunSpec},
+    test::RunSpec,
     words::{count, duration_of, plural},
 };
 use std::time::{Duration, Instant};
@@ -25,17 +27,28 @@ const PROGRESS: Duration = Duration::from_secs(10);
 const DRAWS_MAX: u64 = 4;
 /// A simulation that outlasts the budget by this time is interrupted.
 const OVERTIME: Duration = Duration::from_secs(15);
+/// The factor for the limits of a cold replay. It has to get as far as its branch did.
+const COLD_FACTOR: u32 = 2;
 /// Triage may go so far beyond a given number of trials. Each of its trials can bring new findings.
 const EXTRA_TRIALS_MAX: u64 = 100;
 
 pub(super) struct Running {
     pub task: Task,
+    /// The branch whose cold replay this is.
+    branch: Option<HeldBranch>,
     pub start: Instant,
     pub is_simulated: bool,
     /// The wall time that the trial should take.
     pub expected: Duration,
     /// Known only at the end of a simulation.
     cpu: Option<Duration>,
+}
+
+impl Running {
+    /// Returns whether the run counts against the share of triage.
+    pub fn is_triage(&self) -> bool {
+        self.task.is_refining() || self.branch.as_ref().is_some_and(|branch| !branch.is_sample)
+    }
 }
 
 impl Search<'_> {
@@ -48,14 +61,14 @@ impl Search<'_> {
         self.budget.total().mul_f64(self.jobs())
     }
 
-    /// Returns the wall time that a trial takes.
+    /// Returns the wall time that a trial takes from a cold start.
     pub(super) fn cost(&self, trial: &Proposal) -> Duration {
         self.cost_of(&trial.test, &trial.faults)
     }
 
     pub(super) fn cost_of(&self, test: &RunSpec, faults: &[PlannedFault]) -> Duration {
         if test.deterministic {
-            return self.checkpoint.costs.of(test, faults).wall;
+            return self.checkpoint.costs.of(test, faults, None).wall;
         }
         let overhead = self.state.profile.as_ref().map(|it| it.overhead.0).unwrap_or_default();
         Duration::from_millis(test.time_limit_ms) + overhead + self.vain_recovery(test)
@@ -73,7 +86,7 @@ impl Search<'_> {
             return Ok(None);
         }
         // The verdict needs these short trials, so they may outlast the budget.
-        if let confirmation @ Some(_) = self.next_confirmation() {
+        if let confirmation @ Some(_) = self.branches.second_replay.take().or_else(|| self.next_confirmation()) {
             return Ok(confirmation);
         }
         let extra_trials = self.budget.last_trial.and_then(|last| self.state.trials.checked_sub(last));
@@ -86,7 +99,9 @@ impl Search<'_> {
         if self.running.len() as f64 >= self.jobs() || self.awaits_starts() || self.awaits_quiet() {
             return Ok(None);
         }
-        if let triage @ Some(_) = self.next_refinement()?.or_else(|| self.next_longer()) {
+        let is_triage_due = !self.must_triage_wait();
+        let refinement = if is_triage_due { self.next_refinement()? } else { None };
+        if let triage @ Some(_) = refinement.or_else(|| self.next_longer()) {
             return Ok(triage);
         }
         if extra_trials.is_some() {
@@ -95,7 +110,9 @@ impl Search<'_> {
         if let Some(trial) = self.next_measurement()? {
             return Ok(Some((trial, Task::Measure { is_bearable: false })));
         }
-        let Some((number, trial)) = self.draw()? else { return Ok(None) };
+        let Some((number, trial)) = self.draw()? else {
+            return if is_triage_due { Ok(None) } else { self.next_refinement() };
+        };
         self.has_drawn = true;
         self.state.branches += u64::from(trial.test.deterministic && trial.prefix_ns.is_some());
         let task = Task::Explore { number, is_bearable: trial.is_bearable };
@@ -118,12 +135,15 @@ impl Search<'_> {
                 false => Effort::FULL,
             };
             let avoided = self.state.avoided(space, seed);
-            let mut draw = Draw { costs, effort, left, ..Draw::new(space, &self.state, &profile, seed, avoided) };
+            let shares_starts = space.usual.deterministic && self.shares_starts();
+            let mut draw =
+                Draw { costs, effort, shares_starts, left, ..Draw::new(space, &self.state, &profile, seed, avoided) };
             let mut scheduler = self.checkpoint.schedulers.remove(&space.id).unwrap_or_default().with_all_sources();
             let mut cheapest = self.cheapest;
             let is_enabled = |name: &str| self.sources.is_empty() || self.sources.iter().any(|it| it == name);
-            let trial = scheduler.propose(&mut draw, is_enabled, |trial| {
-                let cost = self.cost_of(&trial.test, &trial.faults);
+            let trial = scheduler.propose(&mut draw, is_enabled, |Trial { test, faults, .. }, from_ns| {
+                let cost =
+                    if from_ns.is_some() { costs.of(test, faults, from_ns).wall } else { self.cost_of(test, faults) };
                 cheapest = Some(cheapest.map_or(cost, |cheapest| cheapest.min(cost)));
                 (cost <= left || self.budget.counts_trials()).then_some(cost)
             });
@@ -148,17 +168,44 @@ impl Search<'_> {
     pub(super) fn prepare(&self, Proposal { test, faults, .. }: &mut Proposal) {
         test.fail_fast &= self.variants.first().allows_fail_fast();
         test.out = self.trials_folder().join(self.state.trials.to_string());
-        (test.notes_events, test.shares_machine, test.confirms_outages) = (true, true, true);
+        (test.shares_machine, test.confirms_outages) = (true, true);
         // This gate holds for the whole search.
         test.requires_assertions = false;
-        // Trials that begin as this one does need its cluster, whatever their faults are.
-        if test.deterministic {
-            test.equipment = &test.equipment | &nemesis::equipment(test);
-            test.awaits_files |= faults.iter().any(PlannedFault::awaits_file);
-            if test.awaits_files {
-                test.equipment.insert(Equipment::Disks);
-            }
+        equip(test, faults);
+    }
+
+    /// Notes that a run begins. `branch` is the one that it replays.
+    fn begin(&mut self, trial: Proposal, task: Task, branch: Option<HeldBranch>) -> Proposal {
+        // Crash states start hundreds of processes, each of which would need its breakpoints.
+        if task.is_drawn() && trial.test.walk.is_none() {
+            self.ask_for_functions(&trial.test);
         }
+        let is_simulated = trial.test.deterministic;
+        let running =
+            Running { task, branch, is_simulated, start: Instant::now(), expected: self.cost(&trial), cpu: None };
+        self.running.insert(trial.test.out.clone(), running);
+        trial
+    }
+
+    /// Compares a simulation with the run that it repeats, or holds it back for a cold replay. Returns the task of a trial
+    /// that has ended.
+    fn checked(
+        &mut self,
+        running: Running,
+        trial: &Proposal,
+        outcome: &Outcome,
+        cost: Cost,
+    ) -> Result<Option<Task>, Failure> {
+        let Running { task, branch, .. } = running;
+        if let Some(branch) = branch {
+            self.end_cold_replay(branch, trial, outcome)?;
+            return Ok(Some(task));
+        }
+        if let Task::Repeat { first: Some(first), .. } = &task {
+            self.end_second_replay(first, outcome)?;
+        }
+        self.count_branching(&task, &trial.test, outcome);
+        self.hold_back(task, trial, outcome, cost)
     }
 
     fn show_progress(&mut self) {
@@ -178,17 +225,16 @@ impl Strategy for Search<'_> {
     type Error = Failure;
 
     fn propose(&mut self) -> Result<Option<Proposal>, Failure> {
+        if let Some(ColdReplay { trial, task, branch }) = self.next_cold_replay()? {
+            return Ok(Some(self.begin(trial, task, Some(branch))));
+        }
         let Some((mut trial, task)) = self.next()? else { return Ok(None) };
         self.state.count_start(&trial.test);
         self.prepare(&mut trial);
-        // Crash states start hundreds of processes, each of which would need its breakpoints.
-        if task.is_drawn() && trial.test.walk.is_none() {
-            self.ask_for_functions(&trial.test);
+        if !task.may_branch() || !self.may_branch() {
+            trial.test.branching = None;
         }
-        let is_simulated = trial.test.deterministic;
-        let running = Running { task, is_simulated, start: Instant::now(), expected: self.cost(&trial), cpu: None };
-        self.running.insert(trial.test.out.clone(), running);
-        Ok(Some(trial))
+        Ok(Some(self.begin(trial, task, None)))
     }
 
     fn observe_cpu(&mut self, proposal: &Proposal, cpu: Duration) {
@@ -196,18 +242,21 @@ impl Strategy for Search<'_> {
     }
 
     fn observe(&mut self, proposal: &Proposal, outcome: &Outcome) -> Result<(), Failure> {
-        let Running { task, start, cpu, .. } = self.running.remove(&proposal.test.out).expect("it was proposed");
-        let took = start.elapsed();
+        let running = self.running.remove(&proposal.test.out).expect("it was proposed");
+        let took = running.start.elapsed();
+        let cost = Cost { wall: took, cpu: running.cpu.unwrap_or_default() };
         self.state.trials_s += took.as_secs_f64();
         self.adapt_jobs(outcome, took);
-        self.spend_share(&task, took);
+        self.spend_share(&running, took);
+        let Some(task) = self.checked(running, proposal, outcome, cost)? else { return Ok(()) };
         if task.is_drawn() && outcome.is_interrupted() && !self.is_ended() && !self.budget.left().is_zero() {
             self.state.gaps.add(Gap::CutShort, 1);
         }
         let outcome = &self.excused_unless(task.needs_fault(outcome), proposal, outcome)?;
         // The end of a trial deletes its history.
         self.calibration.measured = self.state.profile.is_none().then(|| Measured::of(proposal, outcome, took));
-        let end = self.end_trial(task, proposal, outcome, Cost { wall: took, cpu: cpu.unwrap_or_default() })?;
+        let end = self.end_trial(task, proposal, outcome, cost)?;
+        self.delete_dropped()?;
         self.check_service(outcome, &end);
         let is_line_due = self.last_line.elapsed() >= PROGRESS;
         if is_line_due {
@@ -220,6 +269,7 @@ impl Strategy for Search<'_> {
     fn deadline(&self, proposal: &Proposal) -> Option<Instant> {
         let trial = self.running.get(&proposal.test.out).filter(|_| proposal.test.deterministic)?;
         self.budget.deadline(match trial.task {
+            _ if trial.branch.is_some() => self.budget.left() + OVERTIME + trial.expected * COLD_FACTOR,
             // The share has the expected time of the trial in reserve.
             Task::Attempt(..) => trial.expected + self.share_left(),
             _ => self.budget.left() + OVERTIME,
@@ -236,8 +286,9 @@ impl Strategy for Search<'_> {
         // A simulation is cut short if it takes more than its part of the budget, and many times its expected time.
         // Nodes may exchange messages without a pause, which takes almost no virtual time.
         // A busy machine raises the expected time, so it cuts no trial short. Crash states have a limit of their own.
+        let factor = if trial.branch.is_some() { COLD_FACTOR } else { 1 };
         (trial.task.is_drawn() && test.walk.is_none())
-            .then(|| (trial.expected * TRIAL_PARTS).max(self.cpu_budget() / TRIAL_PARTS))
+            .then(|| (trial.expected * TRIAL_PARTS).max(self.cpu_budget() / TRIAL_PARTS) * factor)
     }
 
     fn is_done(&self) -> bool {

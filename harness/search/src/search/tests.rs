@@ -1,5 +1,7 @@
 //! The bookkeeping of a search, on made-up outcomes.
 
+#[allow(clippy::disallowed_types)]
+mod branches;
 mod budget;
 mod drawing;
 mod judgement;

@@ -1,10 +1,10 @@
 //! A trial as a source proposes it.
 
 use crate::{
-    nemesis::{PlannedFault, Round},
+    nemesis::{self, PlannedFault, Round},
     series::Proposal,
     simulation::Job,
-    test::{RunSpec, Test},
+    test::{Equipment, RunSpec, Test},
 };
 use serde::{Deserialize, Serialize};
 
@@ -39,12 +39,29 @@ impl Trial {
         Trial { test, faults, ..self }
     }
 
+    /// Returns the seed that holds during its workload.
+    pub(super) fn seed(&self) -> u64 {
+        self.test.branch_seed.unwrap_or(self.test.seed)
+    }
+
     pub(super) fn pauses_threads(&self) -> bool {
         self.faults.iter().any(|fault| fault.kind.traits.is_inside_code)
     }
 
     pub(super) fn proposal(self) -> Proposal {
         Proposal::new("trial", (self.test, self.faults))
+    }
+}
+
+/// Lets a test note its events. A simulation also lists the equipment for its faults, which trials that begin as it does need, too.
+pub(super) fn equip(test: &mut RunSpec, faults: &[PlannedFault]) {
+    test.notes_events = true;
+    if test.deterministic {
+        test.equipment = &test.equipment | &nemesis::equipment(test);
+        test.awaits_files |= faults.iter().any(PlannedFault::awaits_file);
+        if test.awaits_files {
+            test.equipment.insert(Equipment::Disks);
+        }
     }
 }
 

@@ -9,9 +9,10 @@ use crate::{
     exit::{Exit, Failure},
     series::{Outcome, Proposal, Series, Strategy},
     simulation::Record,
-    store::RunDir,
+    store::{RunDir, read_json},
     verdict::TroubleKind,
 };
+use simulator::Observations;
 use std::time::{Duration, Instant};
 
 /// A shorter search has no time to find out whether its system can be simulated.
@@ -25,6 +26,8 @@ const PARTS: u32 = 5;
 struct Probe {
     waiting: Vec<Proposal>,
     cpu_limit: Duration,
+    /// The further CPU time that the start may take, because later trials share theirs.
+    for_start: Duration,
     /// The CPU time of the last simulation that has ended.
     cpu: Duration,
     start: Instant,
@@ -54,7 +57,7 @@ impl Strategy for Probe {
     }
 
     fn cpu_limit(&self, _: &Proposal) -> Option<Duration> {
-        Some(self.cpu_limit)
+        Some(self.cpu_limit + self.for_start)
     }
 
     fn is_done(&self) -> bool {
@@ -67,6 +70,7 @@ impl Probe {
         Probe {
             waiting,
             cpu_limit: PROBE_MAX.min(budget / TRIAL_PARTS),
+            for_start: Duration::ZERO,
             cpu: Duration::ZERO,
             start: Instant::now(),
             deadline: Instant::now() + left,
@@ -77,8 +81,8 @@ impl Probe {
     /// Returns why the system cannot be simulated, if there is a reason. A violation is none.
     fn obstacle(&self) -> Option<String> {
         let mut records = Vec::new();
-        for (_, outcome, _) in &self.ended {
-            if outcome.is_interrupted() {
+        for (_, outcome, cost) in &self.ended {
+            if outcome.is_interrupted() || cost.cpu.mul_f64(1.0 - start_share(outcome)) > self.cpu_limit {
                 return Some(format!(
                     "a short simulation took more than {} of CPU time",
                     whole_seconds(self.cpu_limit)
@@ -92,6 +96,12 @@ impl Probe {
         let are_same = matches!(&records[..], [one, other] if one.repeats(other, None).is_ok());
         (!are_same).then(|| "two simulations of one seed differed; `doctor --deterministic` says why".to_owned())
     }
+}
+
+fn start_share(outcome: &Outcome) -> f64 {
+    let observations =
+        outcome.folder.as_ref().and_then(|run| read_json::<Observations>(&RunDir::new(run).observations()).ok());
+    observations.map_or(0.0, |it| f64::from(it.start_percent.min(100)) / 100.0)
 }
 
 pub(super) fn record(outcome: &Outcome) -> Option<Record> {
@@ -148,6 +158,9 @@ impl<'a> Search<'a> {
         // An application would lose its faults at messages, so it may take twice as long.
         let patience = if simulated.first().system.spec().is_application() { 2 } else { 1 };
         let mut probe = Probe::new(waiting, self.budget.total() * patience, self.budget.left());
+        if self.shares_starts() {
+            probe.for_start = PROBE_MAX.min(self.budget.total() / TRIAL_PARTS);
+        }
         series.jobs = Some(self.jobs.chosen.unwrap_or(2));
         series.run(&mut probe)?;
         let is_over = self.budget.left().is_zero() || self.is_ended();
@@ -176,7 +189,9 @@ impl<'a> Search<'a> {
         if let Some((trial, outcome, cost)) = counted {
             let outcome = self.excused(trial, outcome)?;
             self.state.count_start(&trial.test);
-            self.end_trial(Task::Measure { is_bearable: true }, trial, &outcome, *cost)?;
+            let task = Task::Measure { is_bearable: true };
+            self.count_branching(&task, &trial.test, &outcome);
+            self.end_trial(task, trial, &outcome, *cost)?;
         }
         self.variants = given;
         Ok(obstacle.or(self.state.real_because.take()))

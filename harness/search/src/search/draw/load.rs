@@ -2,7 +2,10 @@
 //! many bugs depend on how they compare with the timers of the system.
 
 use super::{Chance, Draw, Timeline, between, has_bursts};
-use crate::search::{Settings, Space, Trial, space::can_serve_disks};
+use crate::{
+    search::{Settings, Space, Trial, space::can_serve_disks},
+    seed,
+};
 use rand::RngExt;
 
 /// The least rate at which a gap in the answers shows an outage, and a rate that costs little.
@@ -15,6 +18,8 @@ const CLIENTS_FACTOR_MAX: usize = 8;
 /// Four pages of a disk, so that a power failure can tear a record.
 pub(in crate::search) const LONG_VALUE_BYTES: u64 = 16 << 10;
 const VALUE_BYTES_PER_SECOND: f64 = 16e6;
+/// A cheap trial has one of so many parts of its drawn rate.
+const CHEAP_RATE_PARTS: f64 = 4.0;
 
 impl Draw<'_> {
     /// Returns the trial with these settings and a drawn load. The system has to bear what the user has chosen, as in `test`.
@@ -54,6 +59,21 @@ impl Draw<'_> {
         let mut timeline = self.timeline(trial);
         timeline.load = 1.0;
         Ok(timeline)
+    }
+
+    /// Gives some trials of a costly system a lower rate, and some one CPU. Both make races rarer, so the others keep their
+    /// settings, and so do all trials that search for races or repeat a prefix.
+    pub fn make_cheaper(&self, trial: &mut Trial) {
+        let is_costly = self.effort.load < 1.0;
+        if !is_costly || trial.prefix_ns.is_some() || trial.pauses_threads() || trial.test.walk.is_some() {
+            return;
+        }
+        let rng = &mut seed::rng(self.seed, "cheap settings");
+        trial.test.has_one_cpu = rng.half();
+        if rng.half() && self.space.varies_rate() {
+            let least = self.space.plain_settings(self.seed).rate.map_or(QUIET_RATE, |plain| plain.min(QUIET_RATE));
+            trial.test.rate = trial.test.rate.map(|rate| (rate / CHEAP_RATE_PARTS).round().max(least).min(rate));
+        }
     }
 
     fn rate(&mut self, value_bytes: Option<u64>) -> f64 {

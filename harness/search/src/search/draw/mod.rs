@@ -85,6 +85,7 @@ pub(super) struct Draw<'a> {
     pub kinds: Vec<&'static FaultKind>,
     pub costs: Costs,
     pub effort: Effort,
+    pub shares_starts: bool,
     /// The rest of the budget.
     pub left: Duration,
 }
@@ -105,6 +106,7 @@ impl<'a> Draw<'a> {
             kinds: if kinds.is_empty() { space.kinds.clone() } else { kinds },
             costs: Costs::default(),
             effort: Effort::FULL,
+            shares_starts: false,
             left: Duration::from_secs(u32::MAX.into()),
         }
     }

@@ -18,7 +18,7 @@ mod scenarios;
 
 pub(super) use crash_points::{AFTERWARDS, MARGIN};
 
-use super::{Space, State, Trial, corpus::Corpus, draw::Draw};
+use super::{Space, State, Trial, corpus::Corpus, draw::Draw, starts::Needs};
 use crate::{history::Fault, nemesis::Sighting, points::Recording, series::Outcome};
 use serde::{Serialize, de::DeserializeOwned};
 use serde_json::Value;
@@ -63,6 +63,11 @@ pub(super) trait Source: Save {
 
     fn has_untried(&self) -> bool {
         false
+    }
+
+    /// Returns the settings that its trials keep if they share the start of another one.
+    fn needs(&self) -> Needs {
+        Needs::Load
     }
 }
 

@@ -36,6 +36,10 @@ pub struct Finding {
     pub source: Option<String>,
     /// How often its faults showed it again; `None` before the first replay.
     pub replays: Option<Rate>,
+    /// Whether the run of the first case is the cold replay of a branch with the same fingerprint.
+    #[doc(hidden)]
+    #[serde(default)]
+    pub repeats_branch: bool,
     pub is_shrunk: bool,
     /// Whether all of its symptoms are accepted.
     pub is_accepted: bool,
@@ -83,6 +87,7 @@ impl Finding {
             first_s,
             source: None,
             replays: None,
+            repeats_branch: false,
             is_shrunk: observed.signature.nemeses.is_empty(),
             is_accepted: false,
             faults: 0,

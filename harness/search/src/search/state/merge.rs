@@ -77,6 +77,9 @@ fn add(whole: &mut State, merged: &Path, (part, folder): (State, &Path)) -> Resu
             whole.note_printed(identity, sentence, &run, merged)?;
         }
     }
+    for suspect in part.branching.suspects.iter().filter(|suspect| !suspect.folder(merged).exists()) {
+        saved::copy(&suspect.folder(folder), &suspect.folder(merged))?;
+    }
     let of_findings = Vec::from_iter(part.findings.iter().map(|finding| finding.folder(folder, 0)));
     let of_doubts = Vec::from_iter(part.doubts.iter().map(|doubt| doubt.folder(folder)));
     let (findings, doubts, last) = (whole.findings.len(), whole.doubts.len(), whole.last_number);

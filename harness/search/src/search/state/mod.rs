@@ -2,6 +2,7 @@
 
 mod account;
 mod avoided;
+mod branching;
 #[allow(clippy::disallowed_methods)]
 mod checkpoint;
 mod coverage;
@@ -16,6 +17,7 @@ mod warnings;
 
 pub use account::{Account, Group, Undecided};
 pub(super) use account::{End, Shown};
+pub(super) use branching::{Cause, Difference, Suspect};
 pub(super) use checkpoint::Checkpoint;
 pub use coverage::{Coverage, Tally};
 pub use finding::{Case, Finding};
@@ -80,6 +82,9 @@ pub struct State {
     pub deterministic_trials: u64,
     #[serde(default)]
     pub branches: u64,
+    #[doc(hidden)]
+    #[serde(default)]
+    pub branching: branching::BranchAccount,
     /// The reason why the search has turned from deterministic trials to real ones before their time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub real_because: Option<String>,
@@ -244,18 +249,27 @@ impl State {
         self.findings.iter_mut().find(|finding| finding.number == number).expect("the finding is known")
     }
 
-    /// Adds a violation to its finding. Returns the number of that finding, and the position of the case if it is new.
-    pub(super) fn note(&mut self, observed: Observed, source: Option<&str>, now_s: f64) -> (u32, Option<usize>) {
+    /// Returns the position of the finding to which a violation belongs.
+    fn position_of(&self, observed: &Observed) -> Option<usize> {
         // Until a finding is shrunk, any of its nemeses may be the cause.
         let is_open = |it: &Finding| {
             let has_common = !it.first().signature.nemeses.is_disjoint(&observed.signature.nemeses);
             !it.is_shrunk && !it.is_accepted && it.first().identity.is_shown_by(&observed.identity) && has_common
         };
-        let findings = &mut self.findings;
-        let explains = |it: &Finding| it.first().explains(&observed);
-        let known = findings.iter().position(|it| explains(it) && it.position(&observed).is_some());
-        let known = known.or_else(|| findings.iter().position(explains)).or_else(|| findings.iter().position(is_open));
-        let Some(finding) = known.map(|position| &mut findings[position]) else {
+        let findings = &self.findings;
+        let explains = |it: &Finding| it.first().explains(observed);
+        let known = findings.iter().position(|it| explains(it) && it.position(observed).is_some());
+        known.or_else(|| findings.iter().position(explains)).or_else(|| findings.iter().position(is_open))
+    }
+
+    /// Returns whether a violation would be a new finding, or a new symptom of one.
+    pub(super) fn is_new(&self, observed: &Observed) -> bool {
+        self.position_of(observed).is_none_or(|position| self.findings[position].position(observed).is_none())
+    }
+
+    /// Adds a violation to its finding. Returns the number of that finding, and the position of the case if it is new.
+    pub(super) fn note(&mut self, observed: Observed, source: Option<&str>, now_s: f64) -> (u32, Option<usize>) {
+        let Some(finding) = self.position_of(&observed).map(|position| &mut self.findings[position]) else {
             self.last_number += 1;
             self.findings
                 .push(Finding { source: source.map(str::to_owned), ..Finding::new(self.last_number, observed, now_s) });
@@ -339,6 +353,7 @@ impl State {
         (self.spent_s, self.is_finished) = (self.spent_s.max(other.spent_s), self.is_finished && other.is_finished);
         self.deterministic_trials += other.deterministic_trials;
         self.branches += other.branches;
+        self.branching.merge(other.branching);
         self.real_because = self.real_because.take().or(other.real_because);
         self.profile = self.profile.take().or(other.profile);
         self.requires_assertions |= other.requires_assertions;

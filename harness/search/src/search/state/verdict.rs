@@ -51,6 +51,11 @@ impl State {
         }
     }
 
+    pub(in crate::search) fn has_untried(&self) -> bool {
+        let [kinds, workloads, _] = self.coverage.unreached();
+        !kinds.is_empty() || !workloads.is_empty() || !self.untried().is_empty()
+    }
+
     /// Returns the remarks that only count faults and places without a try. Reports show these numbers as shares.
     #[doc(hidden)]
     pub fn untried(&self) -> Vec<String> {
@@ -104,6 +109,7 @@ impl State {
         gaps.extend(
             self.real_because.iter().map(|reason| format!("the search turned to real trials, because {reason}")),
         );
+        gaps.extend(self.branching.remarks());
         let due = BTreeSet::from_iter(self.due_controls().map(|(finding, ..)| finding)).len() as u64;
         if due > 0 {
             let findings = plural(due, "accepted finding was", "accepted findings were");
@@ -189,13 +195,15 @@ impl State {
         }));
         let cut_short = self.gaps.trials(&Gap::CutShort);
         let unjudged = trials_of(&|kind| [Undecided::Unknown, Undecided::Nothing].contains(&kind)) + cut_short;
+        // Discarded branches say nothing on whether the trials of this system can be judged.
+        let [unjudged, counted] = [unjudged, self.trials].map(|trials| trials.saturating_sub(self.branching.discarded));
         let faults = || self.coverage.faults.values();
         let lack_of_time = self.lack_of_time();
-        let obstacle = self.gaps.obstacle().map(str::to_owned);
+        let obstacle = self.gaps.obstacle().or(self.branching.obstacle()).map(str::to_owned);
         let lack = match self.needed.filter(|_| self.account.passed == 0) {
             Some(needed) => Some(format!("the budget is too short for this system, which needs {needed} or more")),
             None if obstacle.is_some() => obstacle,
-            None if 2 * unjudged > self.trials => Some(format!("{unjudged} of {} trials gave no verdict", self.trials)),
+            None if 2 * unjudged > counted => Some(format!("{unjudged} of {counted} trials gave no verdict")),
             None if lack_of_time.is_some() => lack_of_time,
             None if faults().count() > 0 && faults().all(|tally| tally.worked == 0) => {
                 Some("no fault took effect".to_owned())

@@ -124,6 +124,21 @@ fn findings_get_their_share_of_the_budget_and_no_more() {
 }
 
 #[test]
+fn triage_never_gets_far_beyond_a_quarter_of_the_time_while_a_fault_is_untried() {
+    let system = |test: &RunSpec| Made { never_begun: &["loss"], ..fails_under_three_nemeses(test) };
+    let scene = Scene { budget: 6 * MINUTE, system, cost: |_| 1.0, ..CHEAP };
+    let (mut elapsed, mut triage) = (Duration::ZERO, Duration::ZERO);
+    for trial in scene.search().1 {
+        if trial.is_for_finding {
+            assert!(4 * triage <= elapsed.max(scene.budget / 4) + Duration::from_secs(1), "{triage:?} of {elapsed:?}");
+            triage += trial.took;
+        }
+        elapsed += trial.took;
+    }
+    assert!(8 * triage > elapsed && 4 * triage <= scene.budget, "{triage:?} of {elapsed:?}");
+}
+
+#[test]
 fn each_kind_has_a_try_in_the_first_trial_and_sources_get_time_by_their_weights() {
     let (stored, trials) = Scene { cost: |_| 0.01, source: None, ..CHEAP }.search();
     assert_eq!(trials[0].test.nemesis.len(), 5);

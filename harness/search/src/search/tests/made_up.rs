@@ -46,7 +46,8 @@ impl Planner for Plain {
     }
 
     fn recorded(&self, run: &Path) -> Result<(RunSpec, Round), String> {
-        let test: RunSpec = read_json(&RunDir::new(run).test())?;
+        let mut test: RunSpec = read_json(&RunDir::new(run).test())?;
+        test.notes_events = true;
         let faults = read_json::<Schedule>(&RunDir::new(run).schedule())?.plan(&test, Targets::Anew)?;
         let length = Duration::from_millis(test.time_limit_ms);
         Ok((test, Round { faults, length }))

@@ -5,7 +5,7 @@ use crate::{
     exit::Failure,
     nemesis::{PlannedFault, Round},
     search::{
-        Accepted, Attempt, Case, Observed, Reduction, Search,
+        Accepted, Attempt, Case, Finding, Observed, Reduction, Search,
         triage::{
             limits::LONG_FAIL_OVERS,
             saved::{self, trial},
@@ -96,6 +96,9 @@ impl Search<'_> {
     fn keep_run(&mut self, run: &Path, number: u32, position: usize) -> Result<(), Failure> {
         let folder = self.folder_of(number, position);
         saved::keep_run(run, &folder)?;
+        if position == 0 {
+            self.state.finding(number).repeats_branch = self.branches.confirmed_run.as_deref() == Some(run);
+        }
         let Observed { symptom, summary, identity, .. } = &self.state.finding(number).cases[position].observed;
         let subject = Subject { checker: symptom.checker.clone(), summary: summary.clone() };
         save_subject(&RunDir::new(folder.join(saved::RUN)), subject, identity).map_err(Failure::trouble)
@@ -172,12 +175,28 @@ impl Search<'_> {
             if !reduction.is_exact {
                 trial.test.seed = self.next_seed();
             }
-            (self.cost(&trial) <= left).then_some((finding.number, attempt, trial))
+            let is_free = attempt.is_replay && self.is_replayed(finding);
+            (is_free || self.cost(&trial) <= left).then_some((finding.number, attempt, trial, is_free))
         });
-        let (number, attempt, trial) =
+        let (number, attempt, mut trial, is_free) =
             attempts.min_by_key(|(number, ..)| self.triage.shrinking[number].reduction.begun())?;
         self.triage.shrinking.get_mut(&number)?.reduction.begin(&attempt);
+        if is_free {
+            let reduction = &mut self.triage.shrinking.get_mut(&number)?.reduction;
+            reduction.end(attempt, true);
+            let finding = self.state.finding(number);
+            finding.replays = Some(reduction.replays);
+            finding.is_shrunk = reduction.is_shrunk();
+            return self.next_attempt();
+        }
+        self.reuse_start(&mut trial.test);
         Some((number, attempt, trial))
+    }
+
+    /// Returns whether the cold replay of a branch stands for the last replay of a finding. With a number of trials, the
+    /// sequence must not depend on whether checkpoints work.
+    fn is_replayed(&self, finding: &Finding) -> bool {
+        finding.repeats_branch && !self.budget.counts_trials()
     }
 
     /// Notes the violations in a trial of a finding.

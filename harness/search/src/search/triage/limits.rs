@@ -143,7 +143,7 @@ impl Search<'_> {
     }
 
     /// Returns whether a missed limit needs no replays, because it is confirmed or accepted.
-    fn is_known(&self, limit: &Observed) -> bool {
+    pub(in crate::search) fn is_known(&self, limit: &Observed) -> bool {
         let mut findings = self.state.findings.iter();
         self.accepted.covers(limit) || findings.any(|it| it.first().explains(limit) && it.position(limit).is_some())
     }

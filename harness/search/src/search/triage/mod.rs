@@ -1,4 +1,4 @@
-//! Triage: the way from a failed trial to a finding. Its trials come before those of the sources.
+//! Triage: the way from a failed trial to a finding. Within its share of the time, it comes before the sources.
 //!
 //! 1. A proved violation is saved at once. A missed limit may be chance, so it has to come back in replays, unless the
 //!    trial had a load that the system need not bear; such a trial is undecided.
@@ -32,7 +32,12 @@ pub use observed::Observed;
 pub use printed::{PRINTED_MAX, printed_folder};
 pub use signature::{Signature, cause};
 
-use super::{Search, task::Task};
+use super::{
+    Search,
+    budget::{EARLY_TRIAGE_SHARE, TRIAGE_SHARE},
+    strategy::Running,
+    task::Task,
+};
 use crate::{exit::Failure, series::Proposal};
 use findings::Shrinking;
 use limits::{Replay, Replays};
@@ -81,18 +86,27 @@ impl Search<'_> {
             || !self.running.is_empty() && self.next_replay().is_some_and(|replay| replay.is_alone)
     }
 
+    fn triage_share(&self) -> f64 {
+        if self.state.has_untried() { EARLY_TRIAGE_SHARE } else { TRIAGE_SHARE }
+    }
+
+    /// Returns whether the sources come first. Without a finding, the verdict depends on triage.
+    pub(super) fn must_triage_wait(&self) -> bool {
+        self.state.has_open_finding() && self.state.has_untried() && self.budget.is_triage_ahead(EARLY_TRIAGE_SHARE)
+    }
+
     /// Returns the longest time that a further trial for a finding may take.
     pub(super) fn share_left(&self) -> Duration {
-        let of_all_jobs = self.budget.left_for_triage().mul_f64(self.jobs().max(1.0));
-        let running = self.running.values().filter(|trial| trial.task.is_refining());
+        let of_all_jobs = self.budget.left_for_triage(self.triage_share()).mul_f64(self.jobs().max(1.0));
+        let running = self.running.values().filter(|trial| trial.is_triage());
         let reserved = running.map(|trial| trial.expected.max(trial.start.elapsed())).sum();
         of_all_jobs.saturating_sub(reserved).min(self.budget.left())
     }
 
     /// Counts the time of a trial against the share. Before the first finding, replays decide the verdict, and are free.
-    pub(super) fn spend_share(&mut self, task: &Task, took: Duration) {
-        self.budget.triage += match task {
-            _ if !task.is_refining() || !self.state.has_open_finding() => Duration::ZERO,
+    pub(super) fn spend_share(&mut self, trial: &Running, took: Duration) {
+        self.budget.triage += match trial.task {
+            _ if !trial.is_triage() || !self.state.has_open_finding() => Duration::ZERO,
             Task::Replay { is_alone: true, .. } => took,
             _ => took.div_f64(self.jobs().max(1.0)),
         };

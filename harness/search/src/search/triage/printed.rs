@@ -18,6 +18,11 @@ pub fn printed_folder(search: &Path, position: usize) -> PathBuf {
 }
 
 impl State {
+    pub(in crate::search) fn is_new_report(&self, identity: &Identity) -> bool {
+        let is_known = self.printed_identities.iter().flatten().any(|known| known.covers(identity));
+        self.printed.len() < PRINTED_MAX && !is_known
+    }
+
     /// Keeps the run of a report if that is new.
     pub(in crate::search) fn note_printed(
         &mut self,
@@ -26,8 +31,7 @@ impl State {
         run: &Path,
         search: &Path,
     ) -> Result<(), Failure> {
-        let is_known = self.printed_identities.iter().flatten().any(|known| known.covers(identity));
-        if self.printed.len() < PRINTED_MAX && !is_known {
+        if self.is_new_report(identity) {
             let sentence = NodeLabels::read(&RunDir::new(run)).apply(sentence);
             saved::keep_run(run, &printed_folder(search, self.printed.len()))?;
             self.printed.push(sentence);

@@ -87,7 +87,7 @@ impl Source for CrashPoints {
         }
         let passings =
             if space.is_about_start(test) { first_start::passings(ended) } else { recording.passings.clone() };
-        let rng = &mut seed::rng(test.seed, "points");
+        let rng = &mut seed::rng(ended.trial.seed(), "points");
         let mut is_complete = !recording.lacks_passings;
         for passing in passings.into_iter().filter(|passing| ended.is_new(passing.time)) {
             let key = table.add(&test.variant, &Point::File(passing.point.clone()), ended.now_s);
@@ -113,8 +113,12 @@ impl CrashPoints {
         let Next { name, point, way, turn, .. } = next;
         self.is_repeating = turn > 0;
         let must_be_short = way == Way::Error && is_turn_of_short_write(point.file()?.call, turn);
-        let hit =
-            corpus.points.take(&name, |passing: &Passing| passing.can_be_short || !must_be_short, &mut draw.rng)?;
+        let hit = corpus.take(
+            |it| &mut it.points,
+            &name,
+            |passing: &Passing| passing.can_be_short || !must_be_short,
+            draw,
+        )?;
         let prefix = corpus.prefix(&hit)?;
         let aimed = Aimed { kind: kind_of(&draw.kinds, way, turn)?, way, turn, prefix, passing: hit.detail };
         let is_repair_excluded = aimed.crash_after(&aimed.passing.counted(), &draw.kinds).is_some();
