@@ -4,7 +4,10 @@
 //! Docker, too.
 
 use super::memory::Memory;
-use nix::libc;
+use nix::{
+    libc,
+    sys::signal::{SigSet, SigmaskHow},
+};
 use rustix::{
     fs::{
         AtFlags, CWD, Mode, OFlags, RawDir, ResolveFlags, StatxFlags, fchmod, fstat, fstatfs, mkdirat, open, openat2,
@@ -42,7 +45,11 @@ struct Entry<'a> {
 impl Rename {
     /// Carries out a call that has failed with EXDEV. It keeps that error unless its target is in the way.
     pub fn complete(self, thread: u32) -> nix::Result<()> {
-        match self.carry_out(thread) {
+        // A signal, such as the simulator's timer, would make the overlay give up the copy of a file.
+        let mask = SigSet::all().thread_swap_mask(SigmaskHow::SIG_BLOCK)?;
+        let renamed = self.carry_out(thread);
+        mask.thread_set_mask()?;
+        match renamed {
             Ok(()) => Ok(()),
             Err(Errno::NOTEMPTY) => Err(nix::Error::ENOTEMPTY),
             Err(_) => Err(nix::Error::EXDEV),
