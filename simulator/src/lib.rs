@@ -54,5 +54,7 @@ pub use probes::{
 #[doc(hidden)]
 pub use refusal::Refusal;
 pub use runtime::Runtime;
+#[doc(hidden)]
+pub use simulation::SCRATCH_SOURCE;
 pub use simulation::{Cue, End, FILE_BYTES_MAX, MEMORY_BYTES_MAX, Outcome, PRIVATE_FOLDERS, Simulation};
 pub use stacks::{CodeFile, CodePlace, Stacks};

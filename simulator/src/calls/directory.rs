@@ -124,8 +124,8 @@ impl Kernel {
 /// Returns the entries from a position on, in their order.
 fn entries_from(directory: &File, start: u64) -> io::Result<Vec<Entry>> {
     let path = format!("/proc/self/fd/{}", directory.as_raw_fd());
-    let own = directory.metadata()?.ino();
-    let parent = fs::metadata(format!("{path}/..")).map_or(own, |parent| parent.ino());
+    let Inode { device, number: own } = Inode::from(&directory.metadata()?);
+    let parent = fs::metadata(format!("{path}/..")).map_or(own, |parent| Inode::from(&parent).number);
     let mut entries = vec![
         Entry { position: 0, name: b".".into(), inode: own, kind: DT_DIR },
         Entry { position: 1, name: b"..".into(), inode: parent, kind: DT_DIR },
@@ -134,7 +134,8 @@ fn entries_from(directory: &File, start: u64) -> io::Result<Vec<Entry>> {
         let entry = entry?;
         let name = entry.file_name().into_vec();
         let position = FIRST_POSITION + (digest(&name) >> (u64::BITS - HASH_BITS));
-        entries.push(Entry { position, name, inode: entry.ino(), kind: entry.file_type().map_or(DT_UNKNOWN, kind) });
+        let inode = Inode::from_real(device, entry.ino()).number;
+        entries.push(Entry { position, name, inode, kind: entry.file_type().map_or(DT_UNKNOWN, kind) });
     }
     entries.retain(|entry| entry.position >= start);
     entries.sort();

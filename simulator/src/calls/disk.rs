@@ -231,6 +231,7 @@ impl Kernel {
 
     /// Notes that the current thread has changed something on a device.
     pub(super) fn note_user(&mut self, device: u64) {
+        self.inodes.note_write(device);
         let host = self.thread().host;
         if let Some(disk) = self.disks.0.get_mut(&device) {
             disk.users.insert(host);

@@ -6,7 +6,7 @@ use super::sync::Scope;
 use crate::{
     Change,
     clock::SECOND,
-    kernel::{Alarm, Descriptor, Handle, Inode, Kernel, Kind, Reply, Stop},
+    kernel::{Alarm, Descriptor, Handle, Inode, Kernel, Kind, Reply, Stop, journal},
     linux::{
         Pointer, Tid, descriptor,
         maps::{Backing, Maps, Region},
@@ -56,7 +56,7 @@ pub struct Map {
 pub fn maps(pid: Tid) -> Vec<Map> {
     let describe = |region: Region<'_>| {
         let Backing { offset, device, inode } = region.backing();
-        Map { addresses: region.addresses, inode: Inode { device, number: inode }, offset }
+        Map { addresses: region.addresses, inode: Inode::from_real(device, inode), offset }
     };
     Maps::of(pid).regions().filter(|region| region.rights.ends_with('s')).map(describe).collect()
 }
@@ -158,6 +158,9 @@ impl Kernel {
         let found = if flags.contains(MapFlags::MAP_ANONYMOUS) { None } else { self.find(descriptor).ok() };
         let Some((id, Kind::Private(Inode { device, number }))) = found else { return self.place_map() };
         let mode = descriptor::flags(&self.file(id).duplicate);
+        if mode & O_ACCMODE == O_RDWR {
+            journal::note_shared_map(Inode { device, number });
+        }
         // A file from O_TMPFILE may still get a name.
         let is_deleted = mode & O_TMPFILE != O_TMPFILE && self.file(id).duplicate.metadata()?.nlink() == 0;
         if !self.disks.has(device) || mode & O_ACCMODE != O_RDWR || is_deleted {

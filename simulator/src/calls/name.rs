@@ -5,7 +5,7 @@
 use super::argument::{flags, registers};
 use crate::{
     Change, Name,
-    kernel::{Descriptor, Inode, Kernel, Reply, Stop},
+    kernel::{Descriptor, Inode, Kernel, Reply, Stop, journal},
     linux::{Pointer, vdso::SCRATCH},
 };
 use bytes::Bytes;
@@ -140,8 +140,8 @@ impl Kernel {
         }
         self.change(device, describe(name.clone(), 0, 0), |kernel, change| {
             kernel.perform()?;
-            let status = kernel.look_up_name(at)?.status;
-            *change = describe(name, status.st_ino, status.st_mode);
+            let Found { inode, status } = kernel.look_up_name(at)?;
+            *change = describe(name, inode.number, status.st_mode);
             Ok(0)
         })
     }
@@ -240,6 +240,7 @@ impl Kernel {
         {
             self.forget_device(device);
             self.inodes.add_own(device);
+            journal::note_mount(self.current, device);
         }
         Ok(0)
     }

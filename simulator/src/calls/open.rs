@@ -79,9 +79,9 @@ impl Kernel {
         self.change(device, change, |kernel, change| {
             let descriptor = kernel.open_file(at, flags, mode)?;
             if let Change::Make { file, mode, .. } = change {
-                let status = kernel.look_up_descriptor(descriptor.into())?.status;
-                *file = status.st_ino;
-                *mode = status.st_mode;
+                let made = kernel.look_up_descriptor(descriptor.into())?;
+                *file = made.inode.number;
+                *mode = made.status.st_mode;
             }
             Ok(descriptor)
         })
@@ -129,6 +129,9 @@ impl Kernel {
         let status = duplicate.metadata()?;
         if !flags.contains(OFlag::O_PATH) {
             self.note_input(&duplicate, &status);
+            if status.is_file() && !is_read_only(flags) {
+                self.inodes.note_write(Inode::from(&status).device);
+            }
         }
         if may_wait && is_read_only(flags) && status.file_type().is_fifo() {
             self.call.progress = Progress::OpenedPipe(opened);

@@ -1,6 +1,10 @@
 //! The numbers, times and extended attributes of files as programs see them, and the files of the machine that are inputs of the run.
 
-use super::Kernel;
+use super::{
+    Kernel,
+    identity::{self, RealTime},
+    journal,
+};
 use crate::{
     Clock, PRIVATE_FOLDERS, Refusal, TIME_ONLY, clock::SECOND, fingerprint::mix, guest::FileNumbers, input::hash_of,
 };
@@ -25,7 +29,7 @@ use std::{
     path::Path,
 };
 
-/// The real numbers of a device and of a file on it.
+/// The numbers that the real kernel gives a device and a file on it in a run without checkpoints.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Inode {
     pub device: u64,
@@ -33,8 +37,12 @@ pub struct Inode {
 }
 
 impl Inode {
+    pub fn from_real(device: u64, number: u64) -> Inode {
+        identity::translate(device, number)
+    }
+
     pub fn of(status: &stat) -> Inode {
-        Inode { device: status.st_dev, number: status.st_ino }
+        Inode::from_real(status.st_dev, status.st_ino)
     }
 
     /// Returns the inode that stands for a device itself. No file has the number 0.
@@ -45,7 +53,7 @@ impl Inode {
 
 impl From<&fs::Metadata> for Inode {
     fn from(status: &fs::Metadata) -> Inode {
-        Inode { device: status.dev(), number: status.ino() }
+        Inode::from_real(status.dev(), status.ino())
     }
 }
 
@@ -58,9 +66,6 @@ pub const BLOCK_BYTES: u16 = 4096;
 const SECTOR_BYTES: u64 = 512;
 /// New files in a private folder are numbered from here, however many it has at the start.
 const FIRST_NEW_NUMBER: u64 = 1 << 20;
-
-/// A time in seconds and ns.
-type RealTime = (i64, i64);
 
 /// The times of a file as programs see them, in ns.
 #[derive(Clone, Copy)]
@@ -230,8 +235,20 @@ impl Inodes {
         *self.numbers.entry(inode).or_insert(self.lookups)
     }
 
-    fn is_of_machine(&self, device: u64, mode: u32, changed: RealTime) -> bool {
-        mode & S_IFMT == S_IFREG && changed <= self.start && device != self.proc && !self.shared.contains(&device)
+    fn is_of_machine(&self, inode: Inode, mode: u32, changed: RealTime) -> bool {
+        let is_old = changed <= self.start || identity::is_unchanged(inode, changed);
+        mode & S_IFMT == S_IFREG && is_old && inode.device != self.proc && !self.shared.contains(&inode.device)
+    }
+
+    pub(super) fn is_file_of_machine(&self, status: &fs::Metadata) -> bool {
+        self.is_of_machine(Inode::from(status), status.mode(), (status.ctime(), status.ctime_nsec()))
+    }
+
+    /// Notes that a program has changed a file on a device, or has opened one for writing.
+    pub fn note_write(&self, device: u64) {
+        if self.is_of_host(device) || device == self.dev {
+            journal::note_write(device);
+        }
     }
 }
 
@@ -301,7 +318,7 @@ impl Kernel {
 
     fn times_to_show(&mut self, status: &stat) -> Times {
         let now = self.time(Clock::Wall);
-        if self.inodes.is_of_machine(status.st_dev, status.st_mode, (status.st_ctime, status.st_ctime_nsec)) {
+        if self.inodes.is_of_machine(Inode::of(status), status.st_mode, (status.st_ctime, status.st_ctime_nsec)) {
             // Python compares the times of installed files with those in their compiled forms.
             return Times::all(status.st_mtime.saturating_mul(SECOND).saturating_add(status.st_mtime_nsec));
         }
@@ -353,9 +370,16 @@ impl Kernel {
         }
     }
 
+    /// Takes the hash of a file again, if it is an input.
+    pub(super) fn update_input(&mut self, file: &File, status: &fs::Metadata) {
+        if self.inodes.inputs.remove(&Inode::from(status)) {
+            self.note_input(file, status);
+        }
+    }
+
     /// Adds a file to the inputs, if it is one of the machine.
     pub fn note_input(&mut self, file: &File, status: &fs::Metadata) {
-        if !self.inodes.is_of_machine(status.dev(), status.mode(), (status.ctime(), status.ctime_nsec())) {
+        if !self.inodes.is_file_of_machine(status) {
             return;
         }
         self.note_code(file, status);

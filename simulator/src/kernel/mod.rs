@@ -10,6 +10,7 @@ mod debugger;
 mod file;
 mod handle;
 mod hold;
+pub mod identity;
 mod inode;
 mod inspector;
 mod instruction;
@@ -40,6 +41,7 @@ mod trap_signal;
 mod turn;
 
 pub use call::{Call, Progress, Question};
+pub use checkpoint::file_systems::journal;
 pub use file::{Descriptor, FileId, Kind, with_normal_events};
 pub use handle::Handle;
 pub use inode::{BLOCK_BYTES, Inode};

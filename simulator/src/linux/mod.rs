@@ -3,6 +3,7 @@
 #![allow(unsafe_code)]
 
 pub mod aio;
+pub mod attribute;
 mod call;
 pub mod descriptor;
 pub mod elf;
@@ -11,6 +12,7 @@ pub mod ipc;
 pub mod limit;
 pub mod maps;
 mod memory;
+pub mod mount;
 mod plain;
 mod pointer;
 pub mod process;

@@ -117,7 +117,7 @@ impl SavedMemory {
                 Source::Segment { id: inode }
             } else if let Some(file) = descriptors.file_with(device, inode) {
                 Source::File { file, offset }
-            } else if !may_write && kernel.inodes.is_of_host(device) {
+            } else if !may_write && kernel.inodes.is_of_host(device) && !files.systems.is_restored(device) {
                 continue;
             } else if let Some(file) = open_mapped(pid, &entry.region) {
                 Source::File { file: files.remember(pid, &file)?, offset }

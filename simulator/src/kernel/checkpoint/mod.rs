@@ -14,7 +14,7 @@
 
 mod descriptors;
 mod family;
-mod file_systems;
+pub(super) mod file_systems;
 mod ids;
 mod memory;
 mod namespace;
