@@ -41,8 +41,13 @@ const MODEL: &[(&str, &str)] = &[
     ("labels", "store symptom test verdict"),
 ];
 
-const SEARCH: &[(&str, &str)] =
-    &[("series", ""), ("shrink", "series"), ("control", "shrink"), ("search", "series shrink")];
+const SEARCH: &[(&str, &str)] = &[
+    ("series", ""),
+    ("replays", "series"),
+    ("shrink", "replays series"),
+    ("control", "shrink"),
+    ("search", "replays series shrink"),
+];
 
 /// The modules of the machine that import nothing but each other, and that all others may use.
 const MACHINE_HELPERS: &str = "copy future history launch lock machine mounts output output_times own_failure pattern power program seed threads users view warnings";

@@ -6,7 +6,7 @@ use super::{
 };
 use crate::{
     Failure,
-    cli::BugsOptions,
+    cli::{BugsOptions, CheckpointOptions},
     exit::Exit,
     interrupt::{exit_of, is_interrupted, remember_violation},
 };
@@ -95,6 +95,7 @@ fn search_all(options: &BugsOptions, bugs: &[String]) -> Result<Exit, Failure> {
             pack: false,
             jobs,
             slice: None,
+            checkpoints: CheckpointOptions::default(),
             test,
             format,
         })?;

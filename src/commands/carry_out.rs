@@ -3,6 +3,7 @@
 
 use crate::{
     Failure,
+    cli::CheckpointOptions,
     interrupt::{self, is_interrupted},
 };
 use reports::Rendered;
@@ -22,7 +23,7 @@ use tokio::sync::watch;
 use whitewater_engine::{
     nemesis::PlannedFault,
     runner::{self, Observer, RunError},
-    simulation,
+    simulation::{self, Launch},
     world::sandbox,
 };
 use whitewater_model::{
@@ -100,6 +101,13 @@ pub fn series(keep: Keep, jobs: u16) -> Result<Series, Failure> {
     Ok(series)
 }
 
+/// Returns a series of one test at a time that keeps all runs, with the user's limit for checkpoints.
+pub fn branching_series(checkpoints: CheckpointOptions) -> Result<Series, Failure> {
+    let mut series = series(Keep::All, 1)?;
+    series.checkpoints = checkpoints.pool();
+    Ok(series)
+}
+
 /// This program as the host of tests.
 pub struct Program {
     pub shows_tests: bool,
@@ -118,12 +126,23 @@ impl Host for Program {
         faults: Vec<PlannedFault>,
         interrupt: watch::Receiver<bool>,
     ) -> BoxFuture<'static, Ended> {
+        self.launch(test, faults, interrupt, Launch::default())
+    }
+
+    fn launch(
+        &self,
+        test: RunSpec,
+        faults: Vec<PlannedFault>,
+        interrupt: watch::Receiver<bool>,
+        launch: Launch,
+    ) -> BoxFuture<'static, Ended> {
         let labels = NodeLabels::of(&test);
         let console = self
             .shows_tests
             .then(|| Arc::new(reports::Console::new().with_labels(labels.clone())) as Arc<dyn Observer>);
         Box::pin(async move {
-            let run = |test, faults, observer| Box::pin(run_in_its_world(test, faults, observer, interrupt.clone()));
+            let run =
+                |test, faults, observer| Box::pin(run_in_its_world(test, faults, observer, interrupt.clone(), &launch));
             control::run(test, faults, console, run).await.map_err(|Failure { exit, text }| (exit, labels.apply(&text)))
         })
     }
@@ -142,12 +161,13 @@ async fn run_in_its_world(
     faults: Vec<PlannedFault>,
     observer: Option<Arc<dyn Observer>>,
     interrupt: watch::Receiver<bool>,
+    launch: &Launch,
 ) -> Result<(Results, RunDir), Failure> {
     if !test.deterministic {
         return run_here(test, faults, observer, interrupt).await;
     }
     let rules = system_file::system(&test).map(|system| system.spec().log_rules.clone()).unwrap_or_default();
-    simulation::run_with_rules(test, &rules, &faults, observer.as_slice(), interrupt).await
+    simulation::run_with_rules(test, &rules, &faults, observer.as_slice(), interrupt, launch).await
 }
 
 /// Runs a test in this process.

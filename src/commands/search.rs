@@ -1,12 +1,12 @@
 //! `whitewater search`: runs many different short tests, and ends with a list of distinct findings.
 
 use super::{
-    carry_out::{enter_world, folder, render, series, writable},
+    carry_out::{branching_series, enter_world, folder, render, writable},
     replay::pack,
 };
 use crate::{
     Failure,
-    cli::{Format, MergeOptions},
+    cli::{CheckpointOptions, Format, MergeOptions},
     exit::Exit,
     interrupt::{exit_of, is_interrupted, remember_violation},
 };
@@ -18,7 +18,7 @@ use whitewater_model::words::plural;
 use whitewater_plan::{Options, TestOptions, config::Span, registry};
 use whitewater_search::{
     search::{self, Limits, Listener, Search, Space, State},
-    series::{Keep, Slice},
+    series::Slice,
 };
 
 /// Options of `search`: those of `test`, which narrow the search, and its own.
@@ -55,6 +55,8 @@ pub struct SearchOptions {
     /// The part of a search on several machines: `2/5` is for the second of five. Each part draws other trials
     #[arg(long, value_name = "K/N")]
     pub slice: Option<Slice>,
+    #[command(flatten)]
+    pub checkpoints: CheckpointOptions,
     #[command(flatten)]
     pub test: Options,
     /// Also print the statistics, and the saved test of each finding
@@ -132,7 +134,7 @@ pub fn search(options: &SearchOptions) -> Result<(State, PathBuf), Failure> {
     search.sources.clone_from(&options.sources);
     let budget = options.trials.map_or(options.budget.to_string(), |trials| plural(trials, "trial", "trials"));
     eprintln!("seed {} · {} · {budget} · {}", search.state.seed, usual.system, folder.display());
-    search.run(&mut series(Keep::All, 1)?)?;
+    search.run(&mut branching_series(options.checkpoints)?)?;
     write_reports(&mut search.state, &folder)?;
     Ok((search.result()?, folder))
 }

@@ -3,6 +3,7 @@
 //! This crate may change with every version. Other projects use the crate `harness`.
 
 pub mod control;
+pub mod replays;
 pub mod search;
 pub mod series;
 pub mod shrink;

@@ -1,51 +1,79 @@
 //! Runs the replays with which `explain` finds the faults that a violation does not need.
 
-use super::{occurrence::Occurrence, replays::Replays};
+use super::{occurrence::Occurrence, original::Original};
 use crate::Failure;
-use std::time::Instant;
-use whitewater_engine::{nemesis::PlannedFault, simulation::Simulated};
+use std::{collections::BTreeSet, time::Instant};
+use whitewater_engine::{nemesis::PlannedFault, simulation::Variation};
 use whitewater_model::{
     exit::Exit,
-    store::{read_json, replace_json},
+    store::replace_json,
     verdict::{Accusation, Evidence},
 };
-use whitewater_search::shrink::NeededFaults;
+use whitewater_search::{
+    replays::{Confirmation, Replay, branching},
+    shrink::NeededFaults,
+};
 
 /// These replays only shorten the explanation, so they get one part in so many of the budget.
 const SHARE: u32 = 4;
 
 /// Saves the result in the run's folder.
-pub fn find_needed(replays: &Replays, subject: &Accusation) -> Result<(), Failure> {
-    let Replays { run, results, .. } = replays;
+pub fn find_needed(original: &Original, subject: &Accusation) -> Result<(), Failure> {
+    let Original { run, results, .. } = original;
     let until = subject.time.unwrap_or(u64::MAX);
     let begun = results.faults.iter().filter(|fault| fault.started.is_some_and(|start| start <= until));
+    let suspects = BTreeSet::from_iter(begun.map(|fault| fault.id));
+    eprintln!("trying the run with fewer faults");
+    let needed = loop {
+        let (needed, mut witness) = reduce(original, subject, &suspects)?;
+        // Only a replay with the violation supports a claim.
+        match witness.as_mut().map(|witness| original.confirm(witness)).transpose()? {
+            None | Some(Confirmation::Exact) => break needed,
+            Some(Confirmation::Unfinished) => break NeededFaults { enough: suspects, is_cut_short: true, ..needed },
+            Some(Confirmation::Differs) => {}
+        }
+    };
+    let path = run.needed_faults();
+    replace_json(&path, &needed).map_err(|error| Failure::trouble(format!("{}: {error}", path.display())))
+}
+
+/// Also returns the replay with the fewest faults that has had the violation.
+fn reduce(
+    original: &Original,
+    subject: &Accusation,
+    suspects: &BTreeSet<u64>,
+) -> Result<(NeededFaults, Option<Replay>), Failure> {
+    let Original { run, results, .. } = original;
     let own = Occurrence::of(subject, results, &Evidence::read(run, results));
     // Other faults may cause the same bug at another time, and would be taken for the cause of this violation.
-    let tolerance = replays.test.fail_over().as_nanos() as u64 / 2;
+    let tolerance = original.test.fail_over().as_nanos() as u64 / 2;
     let is_same = |it: Occurrence| {
         it.accusation.is_same_bug(subject) && it.clue() == own.clue() && it.start().abs_diff(own.start()) <= tolerance
     };
-    eprintln!("trying the run with fewer faults");
-    let deadline = Instant::now() + replays.budget / SHARE;
+    let begun = Instant::now();
+    let mut witness = None;
     let replay = |change: &str, faults: &[PlannedFault]| {
-        if Instant::now() > deadline {
+        if begun.elapsed() > original.host.budget / SHARE {
             return Ok(None);
         }
-        let has_shown = match replays.simulate(|test| Simulated::start(test, faults, None)) {
+        let has_shown = match original.replay(branching(original.proposal(faults), &Variation::None), &Variation::None)
+        {
             Ok(None) => return Ok(None),
             Ok(Some(replay)) => {
-                let results = read_json(&replay.run.results()).map_err(Failure::trouble)?;
-                let evidence = Evidence::read(&replay.run, &results);
-                evidence.accusations.iter().any(|it| is_same(Occurrence::of(it, &results, &evidence)))
+                let results = replay.outcome.judged()?;
+                let evidence = Evidence::read(&replay.run(), results);
+                let has_shown = evidence.accusations.iter().any(|it| is_same(Occurrence::of(it, results, &evidence)));
+                if has_shown {
+                    witness = Some(replay);
+                }
+                has_shown
             }
             // The runner refuses some parts of a schedule.
             Err(failure) if failure.exit == Exit::BadInput => false,
             Err(failure) => return Err(failure),
         };
-        replays.tell(&format!("a replay {change}: the violation is {}", if has_shown { "there" } else { "gone" }));
+        original.tell(&format!("a replay {change}: the violation is {}", if has_shown { "there" } else { "gone" }));
         Ok(Some(has_shown))
     };
-    let needed = NeededFaults::find(subject, &replays.faults, &begun.map(|fault| fault.id).collect(), replay)?;
-    let path = run.needed_faults();
-    replace_json(&path, &needed).map_err(|error| Failure::trouble(format!("{}: {error}", path.display())))
+    Ok((NeededFaults::find(subject, &original.faults, suspects, replay)?, witness))
 }

@@ -1,10 +1,13 @@
 //! Runs the replays with which `explain` finds the lost changes that cause a violation.
 
-use super::{occurrence::Occurrence, replays::Replays};
+use super::{occurrence::Occurrence, original::Original};
 use crate::{Failure, exit::Exit};
-use std::time::Instant;
-use whitewater_engine::simulation::{Record, Simulated};
-use whitewater_explain::cause::{NodeLoss, Replayed, Replayer, investigate};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::{Duration, Instant},
+};
+use whitewater_engine::simulation::{Record, Start, Variation};
+use whitewater_explain::cause::{Conclusion, Investigation, NodeLoss, Replayed, Replayer, investigate};
 use whitewater_model::{
     checker::Results,
     disk::{FileRecord, Keeping},
@@ -12,10 +15,11 @@ use whitewater_model::{
     verdict::{Accusation, Evidence},
     words::plural,
 };
+use whitewater_search::replays::{Confirmation, Replay, branching};
 
 /// Saves the result in the run's folder.
-pub fn find_cause(replays: &Replays, subject: &Accusation) -> Result<(), Failure> {
-    let Replays { run, test, results, .. } = replays;
+pub fn find_cause(original: &Original, subject: &Accusation) -> Result<(), Failure> {
+    let Original { run, test, results, .. } = original;
     let nodes = test.node_names().into_iter().chain(test.spare_names());
     let records: Vec<(String, FileRecord)> =
         nodes.filter_map(|node| read_json(&run.node_files(&node)).ok().map(|record| (node, record))).collect();
@@ -28,45 +32,95 @@ pub fn find_cause(replays: &Replays, subject: &Accusation) -> Result<(), Failure
         return Ok(());
     }
 
-    eprintln!("replaying the run with lost changes kept, for at most {}", whitewater_model::span::Span(replays.budget));
-    let original = Evidence::read(run, results);
-    let own = Occurrence::of(subject, results, &original);
-    let mut simulations = Simulations { replays, begun: Instant::now(), count: 0, own, original };
-    let investigation = investigate(subject, &losses, &mut simulations)?;
+    eprintln!(
+        "replaying the run with lost changes kept, for at most {}",
+        whitewater_model::span::Span(original.host.budget)
+    );
+    let evidence = Evidence::read(run, results);
+    let own = Occurrence::of(subject, results, &evidence);
+    let mut simulations =
+        Simulations { original, count: 0, cold_time: Duration::ZERO, ended: BTreeMap::new(), own, evidence };
+    let investigation = loop {
+        let investigation = investigate(subject, &losses, &mut simulations)?;
+        match simulations.confirm(&investigation.conclusion)? {
+            Confirmation::Exact => break investigation,
+            Confirmation::Unfinished => break Investigation { conclusion: Conclusion::OutOfTime, ..investigation },
+            Confirmation::Differs => simulations.ended.clear(),
+        }
+    };
     replace_json(&run.cause(), &investigation)
         .map_err(|error| Failure::trouble(format!("{}: {error}", run.cause().display())))
 }
 
 struct Simulations<'a> {
-    replays: &'a Replays,
-    begun: Instant,
+    original: &'a Original,
     count: u32,
+    /// The time of the first replay, which is cold.
+    cold_time: Duration,
+    /// The replays of this investigation, without their folders.
+    ended: BTreeMap<Keeping, Replay>,
     own: Occurrence<'a>,
-    original: Evidence,
+    evidence: Evidence,
 }
 
 impl Replayer for Simulations<'_> {
     type Error = Failure;
 
     fn replay(&mut self, keeping: &Keeping) -> Result<Option<Replayed>, Failure> {
-        let ended = self.replays.simulate(|test| Simulated::start_keeping(test, &self.replays.faults, keeping))?;
-        let Some(run) = ended.as_ref().map(|replay| &replay.run) else { return Ok(None) };
-        let record = Record::read(run).map_err(Failure::trouble)?;
-        record
-            .repeats_until(&self.replays.record, self.replays.results.epoch, keeping.time)
-            .map_err(|why| Failure::trouble(format!("a replay does not repeat the run: {why}")))?;
-        let replayed = self.judge(run, &read_json(&run.results()).map_err(Failure::trouble)?);
+        let original = self.original;
+        let variation = Variation::Keeping { keeping: keeping.clone(), epoch: original.results.epoch };
+        let mut proposal = original.proposal(&original.faults);
+        // The conclusion rests on the first replay, and on each with another seed. Most others only narrow the changes down.
+        if self.count > 0 && keeping.seed.is_none() {
+            proposal = branching(proposal, &variation);
+        }
+        let begun = Instant::now();
+        let Some(mut replay) = original.replay(proposal, &variation)? else { return Ok(None) };
+        if self.count == 0 {
+            self.cold_time = begun.elapsed();
+        }
+        let check_beginning = |replay: &Replay| {
+            Record::read(&replay.run())?.repeats_until(&original.record, original.results.epoch, keeping.time)
+        };
+        if check_beginning(&replay).is_err() && original.confirm(&mut replay)? == Confirmation::Unfinished {
+            return Ok(None);
+        }
+        let replayed = self.judge(&replay.run(), replay.outcome.judged()?);
+        check_beginning(&replay).map_err(|why| Failure::trouble(format!("a replay does not repeat the run: {why}")))?;
         self.count += 1;
         self.tell(keeping, &replayed);
+        replay.delete_folder();
+        self.ended.insert(keeping.clone(), replay);
         Ok(Some(replayed))
     }
 
-    fn has_time_for(&self, replays: usize) -> bool {
-        self.begun.elapsed() / self.count.max(1) * replays as u32 <= self.replays.time_left()
+    fn has_time_for(&self, count: usize) -> bool {
+        let to_confirm = if self.has_branches() { 2 } else { 0 };
+        self.cold_time * (count as u32 + to_confirm) <= self.original.host.time_left()
     }
 }
 
 impl Simulations<'_> {
+    fn has_branches(&self) -> bool {
+        self.ended.values().any(|replay| replay.start() != Start::Cold)
+    }
+
+    /// Confirms the replays with and without the suspected changes.
+    fn confirm(&mut self, conclusion: &Conclusion) -> Result<Confirmation, Failure> {
+        if self.has_branches() && !self.original.checkpoints.are_on() {
+            return Ok(Confirmation::Differs);
+        }
+        let Conclusion::Suspect(suspect) = conclusion else { return Ok(Confirmation::Exact) };
+        for lost in [BTreeSet::new(), suspect.changes.clone()] {
+            let Some(replay) = self.ended.get_mut(&Keeping { time: suspect.time, lost, seed: None }) else { continue };
+            let confirmation = self.original.confirm(replay)?;
+            if confirmation != Confirmation::Exact {
+                return Ok(confirmation);
+            }
+        }
+        Ok(Confirmation::Exact)
+    }
+
     fn judge(&self, run: &RunDir, results: &Results) -> Replayed {
         let evidence = Evidence::read(run, results);
         let standing = evidence.standing();
@@ -81,7 +135,7 @@ impl Simulations<'_> {
         if let Some(Occurrence { accusation, violation }) = of_bug.first() {
             return Replayed::Similar { violation: violation.cloned().map(Box::new), headline: accusation.headline() };
         }
-        let is_new = |it: &&Accusation| !self.original.accusations.iter().any(|known| known.is_same_bug(it));
+        let is_new = |it: &&Accusation| !self.evidence.accusations.iter().any(|known| known.is_same_bug(it));
         let is_judged = matches!(Exit::of(results), Exit::Valid | Exit::Nothing | Exit::Gate | Exit::Violation);
         if is_judged && !standing.iter().any(is_new) { Replayed::Gone } else { Replayed::Unclear }
     }
@@ -91,7 +145,7 @@ impl Simulations<'_> {
             0 => "nothing".to_owned(),
             count => plural(count, "change", "changes"),
         };
-        let time = reports::text::at(keeping.time.saturating_sub(self.replays.results.epoch));
+        let time = reports::text::at(keeping.time.saturating_sub(self.original.results.epoch));
         let seed = if keeping.seed.is_some() { ", another seed" } else { "" };
         let result = match replayed {
             Replayed::Shown(_) => "the violation is there",
@@ -99,6 +153,6 @@ impl Simulations<'_> {
             Replayed::Gone => "the violation is gone",
             Replayed::Unclear => "another failure",
         };
-        self.replays.tell(&format!("replay {}: {lost} lost from {time} on{seed}: {result}", self.count));
+        self.original.tell(&format!("replay {}: {lost} lost from {time} on{seed}: {result}", self.count));
     }
 }

@@ -1,26 +1,30 @@
 //! `whitewater explain`: says what happened in a run, and why.
 
 mod faults;
+mod host;
 mod losses;
 mod occurrence;
+mod original;
 mod pauses;
-mod replays;
 mod timeline;
 
 use crate::{Failure, cli::ExplainOptions, commands::carry_out::render, exit::Exit};
-use replays::Replays;
+use original::Original;
 use reports::{Explanation, Inquiry, Question, text::from_here, wrap::beside};
-use std::time::Duration;
-use whitewater_model::store::{RunDir, folder_of, missing};
+use std::{panic::resume_unwind, thread, time::Duration};
+use whitewater_model::{
+    parallel::threads,
+    store::{RunDir, folder_of, missing},
+};
 
-struct Explainer {
+struct Explainer<'a> {
     run: RunDir,
     name: String,
     question: Question,
     budget: Option<Duration>,
-    is_verbose: bool,
+    options: &'a ExplainOptions,
     /// `None` until a replay is needed.
-    replays: Option<Replays>,
+    original: Option<Original>,
 }
 
 pub fn run(options: &ExplainOptions) -> Result<Exit, Failure> {
@@ -34,16 +38,10 @@ pub fn run(options: &ExplainOptions) -> Result<Exit, Failure> {
         (None, None) => Question::Run,
     };
     let name = from_here(&options.run).display().to_string();
-    let mut explainer = Explainer {
-        run,
-        name,
-        question,
-        budget: options.budget.map(|budget| budget.0),
-        is_verbose: options.verbose,
-        replays: None,
-    };
+    let mut explainer =
+        Explainer { run, name, question, budget: options.budget.map(|budget| budget.0), options, original: None };
     if !options.follow.is_empty() || options.capture.is_some() {
-        return explainer.show_payloads(options).map(|()| Exit::Valid);
+        return explainer.show_payloads().map(|()| Exit::Valid);
     }
     let mut explanation = explainer.read()?;
     if explainer.budget.is_some_and(|budget| !budget.is_zero()) && !explainer.run.simulation().exists() {
@@ -66,39 +64,55 @@ fn warn(effect: &str, failure: &Failure) {
     eprint!("{}", beside("warning: ", &format!("{effect}: {}", failure.text)));
 }
 
-impl Explainer {
+impl Explainer<'_> {
     fn read(&self) -> Result<Explanation, Failure> {
         let Explainer { run, question, name, .. } = self;
         Explanation::read(run, question, name).map_err(|error| Failure::bad_input(format!("{name}: {error}")))
     }
 
-    fn replays(&mut self) -> Result<&Replays, Failure> {
-        let replays = self.replays.take().map_or_else(|| Replays::open(&self.run, self.budget, self.is_verbose), Ok)?;
-        Ok(self.replays.insert(replays))
+    fn original(&mut self) -> Result<&Original, Failure> {
+        let original = self.original.take().map_or_else(|| Original::open(&self.run, self.options), Ok)?;
+        Ok(self.original.insert(original))
     }
 
     /// Makes the replays whose results the run's folder lacks. Each kind may make the later ones needless.
     fn investigate(&mut self, explanation: &mut Explanation) -> Result<(), Failure> {
         let has_more_time = self.budget.is_some();
+        let seeks_cause = matches!(self.question, Question::Run);
         if let Some(inquiry) = Inquiry::of_failure(&self.run, &self.question) {
-            match timeline::follow_writes(self.replays()?, inquiry) {
-                Ok(()) => *explanation = self.refresh()?,
+            let are_faults_next = seeks_cause
+                && explanation.awaits_replays(has_more_time).is_none()
+                && !explanation.awaits_fewer_pauses(has_more_time);
+            // The search for fewer faults does not need the timeline, so it can use another processor meanwhile.
+            let subject = explanation.awaits_fewer_faults(has_more_time).filter(|_| are_faults_next && threads() > 1);
+            let original = self.original()?;
+            let (followed, reduced) = thread::scope(|scope| {
+                let reducing = subject.map(|subject| scope.spawn(|| faults::find_needed(original, subject)));
+                let followed = timeline::follow_writes(original, inquiry);
+                (followed, reducing.map(|thread| thread.join().unwrap_or_else(|panic| resume_unwind(panic))))
+            });
+            match followed {
+                Ok(()) => {}
                 Err(failure) if failure.exit == Exit::Interrupted => return Err(failure),
                 Err(failure) => warn("no messages are shown", &failure),
             }
+            *explanation = self.refresh()?;
+            if let Some(reduced) = reduced {
+                return reduced;
+            }
         }
-        if !matches!(self.question, Question::Run) {
+        if !seeks_cause {
             return Ok(());
         }
         if let Some(subject) = explanation.awaits_replays(has_more_time) {
-            losses::find_cause(self.replays()?, subject)?;
+            losses::find_cause(self.original()?, subject)?;
             *explanation = self.refresh()?;
         } else if explanation.awaits_fewer_pauses(has_more_time) {
-            pauses::find_pauses(self.replays()?)?;
+            pauses::find_pauses(self.original()?)?;
             *explanation = self.refresh()?;
         }
         if let Some(subject) = explanation.awaits_fewer_faults(has_more_time) {
-            faults::find_needed(self.replays()?, subject)?;
+            faults::find_needed(self.original()?, subject)?;
             *explanation = self.refresh()?;
         }
         Ok(())
@@ -109,7 +123,8 @@ impl Explainer {
         self.read()
     }
 
-    fn show_payloads(&mut self, options: &ExplainOptions) -> Result<(), Failure> {
+    fn show_payloads(&mut self) -> Result<(), Failure> {
+        let options = self.options;
         if !self.run.simulation().exists() {
             return Err(Failure::bad_input("--follow and --capture need a run of `test --deterministic`"));
         }
@@ -117,13 +132,13 @@ impl Explainer {
             return Err(Failure::bad_input("--follow and --capture need a replay, so --budget cannot be 0"));
         }
         let inquiry = Inquiry::of_strings(&self.run, &options.follow).map_err(Failure::bad_input)?;
-        let replays = self.replays()?;
-        let replay = timeline::record_unchanged(replays, options.capture.is_some())?;
-        options.capture.iter().try_for_each(|path| timeline::capture(replays, &replay, path))?;
+        let original = self.original()?;
+        let replay = timeline::record_unchanged(original, options.capture.is_some())?;
+        options.capture.iter().try_for_each(|path| timeline::capture(original, &replay, path))?;
         if options.follow.is_empty() {
             return Ok(());
         }
-        let paths = inquiry.answer(&replay.run).map_err(Failure::trouble)?;
+        let paths = inquiry.answer(&replay.run()).map_err(Failure::trouble)?;
         render(&self.run);
         options.format.print(&paths.paths, || paths.text())
     }

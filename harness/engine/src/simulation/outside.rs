@@ -1,15 +1,19 @@
 //! Starts the simulation of a test, follows it, and completes the run's folder.
 
-use super::{COMMAND, Message, Record, StoppedNode, lack, project::Project, stopped};
+use super::{
+    Launch, Message, Record, Start, StoppedNode, Variation,
+    checkpoints::{Course, Lease},
+    lack,
+    link::Link,
+    project::Project,
+    stopped,
+};
 use crate::{
     checker::Results,
-    disk::Keeping,
     exit::{Exit, Failure},
     machine::Mend,
     nemesis::PlannedFault,
-    program,
     runner::{self, Observer, RunEvent},
-    simulation::Request,
     store::{RunDir, read_json, save_json},
     system::LogRules,
     test::{Pacing, RunSpec, Test},
@@ -24,15 +28,10 @@ use simulator::Observations;
 use std::{
     fs, io,
     path::PathBuf,
-    process::Stdio,
     sync::Arc,
     time::{Duration, Instant, SystemTime},
 };
-use tokio::{
-    io::{AsyncBufReadExt, BufReader, Lines},
-    process::{Child, ChildStdout, Command},
-    sync::watch,
-};
+use tokio::sync::watch;
 
 /// Runs a test in a simulation, as [`crate::runner::run`] does on the real machine. [`Test::program`] has to be the program
 /// `whitewater`, which knows the system and the workload by their names.
@@ -45,7 +44,7 @@ pub async fn run(
     observers: &[Arc<dyn Observer>],
     interrupt: watch::Receiver<bool>,
 ) -> Result<(Results, RunDir), Failure> {
-    run_with_rules(test, &LogRules::default(), faults, observers, interrupt).await
+    run_with_rules(test, &LogRules::default(), faults, observers, interrupt, &Launch::default()).await
 }
 
 /// As [`run`]. If the simulator fails, the output of the nodes is still judged by these rules.
@@ -58,8 +57,9 @@ pub async fn run_with_rules(
     faults: &[PlannedFault],
     observers: &[Arc<dyn Observer>],
     interrupt: watch::Receiver<bool>,
+    launch: &Launch,
 ) -> Result<(Results, RunDir), Failure> {
-    let mut simulated = Simulated::start(test, faults, None)?;
+    let mut simulated = Simulated::launch(test, faults, launch)?;
     let followed = simulated.follow(observers, interrupt).await;
     let run = simulated.run.clone();
     if let Ok(mut observed) = read_json::<RunSpec>(&run.test()) {
@@ -82,6 +82,26 @@ fn save_system_file(test: &RunSpec, run: &RunDir) -> io::Result<()> {
     test.system_file.iter().try_for_each(|file| fs::write(run.system_file(), &file.text))
 }
 
+/// Saves the inputs of a run for its supervisor.
+fn save_inputs(test: &RunSpec, record: &Record, run: &RunDir) -> Result<(), Failure> {
+    let saved = save_json(&run.test(), test).and_then(|()| save_json(&run.simulation(), record));
+    saved.and(save_system_file(test, run)).map_err(|error| unsaved(run, &error))
+}
+
+/// Reserves a tree for a test that may use one, and notes in its record how it starts.
+fn lease(test: &RunSpec, record: &mut Record, launch: &Launch) -> io::Result<Option<Lease>> {
+    let checkpoints = launch.checkpoints.as_ref().filter(|checkpoints| checkpoints.bytes_max() > 0);
+    let (Some(checkpoints), Some(branching)) = (checkpoints, &test.branching) else { return Ok(None) };
+    let Some(course) = Course::of(test, record, &launch.variation)? else { return Ok(None) };
+    match checkpoints.lease(course, &branching.save_at_ns) {
+        Ok(lease) => Ok(lease.inspect(|lease| record.start = lease.start())),
+        Err(reason) => {
+            record.no_checkpoint = Some(reason.0);
+            Ok(None)
+        }
+    }
+}
+
 fn unsaved(run: &RunDir, error: &io::Error) -> Failure {
     Failure::trouble(format!("{}: {}", run.path().display(), Mend(error)))
 }
@@ -95,10 +115,10 @@ pub struct Simulated {
     inside: Option<PathBuf>,
     /// Whether the runner has ended with an error. It has looked for violations before.
     has_runner_failed: bool,
-    supervisor: Child,
-    /// Its output, unless that is being read or has ended.
-    lines: Option<Lines<BufReader<ChildStdout>>>,
-    _in_progress: Option<fs::File>,
+    /// The inputs, without a fingerprint.
+    record: Record,
+    link: Link,
+    in_progress: Option<fs::File>,
 }
 
 impl Simulated {
@@ -107,75 +127,96 @@ impl Simulated {
     /// # Errors
     /// If the run's folder cannot be written, or the program cannot be started.
     pub fn start(test: RunSpec, faults: &[PlannedFault], stop_at_ns: Option<u64>) -> Result<Simulated, Failure> {
-        Simulated::start_with(test, faults, stop_at_ns, |_| ())
+        let variation = stop_at_ns.map_or(Variation::None, Variation::StopAt);
+        Simulated::launch(test, faults, &Launch { variation, ..Launch::default() })
     }
 
-    /// Starts a replay whose disks keep changes that the original run has lost.
+    /// Starts a simulation, from a checkpoint if the test allows that and one fits.
     ///
     /// # Errors
     /// As for [`Simulated::start`].
-    #[doc(hidden)]
-    pub fn start_keeping(test: RunSpec, faults: &[PlannedFault], keeping: &Keeping) -> Result<Simulated, Failure> {
-        Simulated::start_with(test, faults, None, |record| record.keeping = Some(keeping.clone()))
-    }
-
-    /// Starts a replay that records its timeline.
-    ///
-    /// # Errors
-    /// As for [`Simulated::start`].
-    pub fn start_recording(mut test: RunSpec, faults: &[PlannedFault], request: Request) -> Result<Simulated, Failure> {
-        test.saves_file_operations = true;
-        Simulated::start_with(test, faults, None, |record| record.timeline = Some(request))
-    }
-
-    fn start_with(
-        test: RunSpec,
-        faults: &[PlannedFault],
-        stop_at_ns: Option<u64>,
-        adjust: impl FnOnce(&mut Record),
-    ) -> Result<Simulated, Failure> {
-        let test = test.with(Test::completed);
+    pub fn launch(test: RunSpec, faults: &[PlannedFault], launch: &Launch) -> Result<Simulated, Failure> {
+        let mut test = test.with(Test::completed);
+        test.saves_file_operations |= matches!(launch.variation, Variation::Timeline(_));
         let mut record = Record::new(&test, faults).map_err(Failure::bad_input)?;
-        adjust(&mut record);
+        let mut stop_at_ns = None;
+        match launch.variation.clone() {
+            Variation::None => {}
+            Variation::StopAt(time) => stop_at_ns = Some(time),
+            Variation::Keeping { keeping, .. } => record.keeping = Some(keeping),
+            Variation::Timeline(request) => record.timeline = Some(request),
+        }
         let run = RunDir::create(&test, SystemTime::now()).map_err(|error| unsaved(&RunDir::new(&test.out), &error))?;
-        let saved = save_json(&run.test(), &test).and_then(|()| save_json(&run.simulation(), &record));
-        let system = save_system_file(&test, &run);
-        saved.and(system).map_err(|error| unsaved(&run, &error))?;
-        let mut command = Command::from(program::command(&test.program));
-        command.arg(COMMAND).arg(run.path()).args(stop_at_ns.map(|time| time.to_string()));
-        // With a process group of its own, the supervisor gets no Ctrl-C from the terminal.
-        command.stdin(Stdio::null()).stdout(Stdio::piped()).process_group(0).kill_on_drop(true);
-        let mut supervisor = command.spawn().map_err(Failure::machine)?;
+        let lease = lease(&test, &mut record, launch).map_err(|error| unsaved(&run, &error))?;
+        save_inputs(&test, &record, &run)?;
+        let link = match lease {
+            Some(lease) => Link::to_tree(lease, &test.program, &run, &launch.meter),
+            None => Link::cold(&test.program, &run, stop_at_ns)?,
+        };
         Ok(Simulated {
             test,
             project: record.project(),
-            _in_progress: run.mark_in_progress().ok(),
+            in_progress: run.mark_in_progress().ok(),
             run,
             inside: None,
             has_runner_failed: false,
-            lines: supervisor.stdout.take().map(|output| BufReader::new(output).lines()),
-            supervisor,
+            record,
+            link,
         })
     }
 
     /// Passes the events on until the simulation ends. If it stops before, returns the processes of the nodes.
-    /// If gdb can let it go on, a second call follows the rest.
+    /// If gdb can let it go on, a second call follows the rest. A run that fails in a tree starts again cold, and
+    /// the observers then get its events from the beginning.
     ///
     /// # Errors
     /// As for [`run`].
     pub async fn follow(
         &mut self,
         observers: &[Arc<dyn Observer>],
+        interrupt: watch::Receiver<bool>,
+    ) -> Result<Option<Vec<StoppedNode>>, Failure> {
+        let followed = self.follow_link(observers, interrupt.clone()).await;
+        let (Err(failure), Link::Tree { lease, .. }) = (&followed, &mut self.link) else { return followed };
+        lease.end();
+        if *interrupt.borrow() {
+            return Err(Failure { exit: Exit::Interrupted, text: "the run was interrupted".to_owned() });
+        }
+        // A checkpoint may be the cause of any failure. It is if the cold run does not fail.
+        let failed = self.restart_cold(&failure.text)?;
+        let cold = self.follow_link(observers, interrupt).await;
+        if let (Ok(_), Link::Tree { lease, .. }) = (&cold, failed) {
+            lease.give_up(&failure.text);
+        }
+        cold
+    }
+
+    /// Returns the link that has failed.
+    fn restart_cold(&mut self, reason: &str) -> Result<Link, Failure> {
+        let emptied = fs::remove_dir_all(self.run.path()).and_then(|()| fs::create_dir(self.run.path()));
+        emptied.map_err(|error| unsaved(&self.run, &error))?;
+        self.record.start = Start::Cold;
+        self.record.no_checkpoint = Some(reason.to_owned());
+        save_inputs(&self.test, &self.record, &self.run)?;
+        self.in_progress = self.run.mark_in_progress().ok();
+        self.inside = None;
+        self.has_runner_failed = false;
+        Ok(std::mem::replace(&mut self.link, Link::cold(&self.test.program, &self.run, None)?))
+    }
+
+    async fn follow_link(
+        &mut self,
+        observers: &[Arc<dyn Observer>],
         mut interrupt: watch::Receiver<bool>,
     ) -> Result<Option<Vec<StoppedNode>>, Failure> {
-        let (Some(mut lines), Some(pid)) = (self.lines.take(), self.supervisor.id()) else { return Ok(None) };
+        let Some(pid) = self.link.pid()? else { return Ok(None) };
         let mut failure = None;
         let mut is_interrupted = false;
         let start = Instant::now();
         let mut setup = None;
         loop {
-            let line = tokio::select! {
-                line = lines.next_line() => line.map_err(Failure::machine)?,
+            let message = tokio::select! {
+                message = self.link.next_message() => message?,
                 // Virtual time may pass slowly, and observers should still hear of the set-up.
                 () = tokio::time::sleep(Duration::from_secs(1)), if setup.is_some() => {
                     setup.iter().for_each(|progress| observers.iter().for_each(|it| it.observe_setup(progress)));
@@ -188,7 +229,7 @@ impl Simulated {
                     continue;
                 }
             };
-            match line.map(|line| serde_json::from_str(&line)).transpose().map_err(Failure::trouble)? {
+            match message {
                 Some(Message::Setup(progress)) => {
                     observers.iter().for_each(|observer| observer.observe_setup(&progress));
                     setup = Some(progress);
@@ -204,14 +245,20 @@ impl Simulated {
                 }
                 Some(Message::SimulatorFailed(text)) => _ = failure.get_or_insert(Failure::trouble(text)),
                 Some(Message::Stopped) => {
-                    self.lines = Some(lines);
                     return Ok(self.inside.as_ref().map(|inside| stopped::find(pid, inside)));
                 }
+                Some(Message::BranchEnded(report)) => {
+                    if let Link::Tree { lease, .. } = &mut self.link {
+                        lease.give_back(&report, is_interrupted);
+                    }
+                    return failure.map_or(Ok(None), Err);
+                }
+                Some(Message::TreeFailed(reason)) => return Err(Failure::trouble(reason)),
+                Some(Message::Discarded(_)) => {}
                 None => break,
             }
         }
-        let status = self.supervisor.wait().await.map_err(Failure::machine)?;
-        let died = (!status.success()).then(|| Failure::trouble(format!("the simulator has ended: {status}")));
+        let died = self.link.wait().await.err();
         failure.or(died).map_or(Ok(None), Err)
     }
 

@@ -3,7 +3,7 @@
 use super::{JOB, PROGRAM, environment::Environment, host, job::Job, pack::Manifest, project::Project};
 use crate::{
     disk::Keeping,
-    nemesis::PlannedFault,
+    nemesis::{Cue, PlannedFault},
     program,
     simulation::Request,
     store::{RunDir, read_json},
@@ -18,6 +18,7 @@ use std::{
     fs,
     io::{BufRead, BufReader},
     path::{Path, PathBuf},
+    time::Duration,
 };
 
 /// So many changes are named.
@@ -203,15 +204,20 @@ impl Record {
         if self.is_stopped && period[1].as_nanos() > new.length_ns as u128 {
             return Ok(&new.hash);
         }
-        let epoch = epoch.filter(|epoch| *epoch > 0);
-        let start = epoch.map_or(0.0, |epoch| (epoch as i64 - super::START_NS) as f64 / 1e9);
-        let moment = match period.map(|time| time.as_secs_f64() - start) {
-            [from, to] if epoch.is_none() => format!("between {from:.2} s and {to:.2} s after the start of the nodes"),
-            [_, ..=0.0] => "while the nodes start".to_owned(),
-            [..0.0, to] => format!("while the nodes start, or in the first {to:.3} s"),
-            [from, to] => format!("between {from:.3} s and {to:.3} s"),
+        Err(format!("{}. {}", difference_in(period, epoch), self.cause(earlier, [new, old])))
+    }
+
+    /// Says when two runs with the same inputs first differ, if they do. `epoch` is as for [`Record::repeats`].
+    #[doc(hidden)]
+    pub fn first_difference(&self, other: &Record, epoch: Option<u64>) -> Option<String> {
+        let (Some(ours), Some(theirs)) = (&self.fingerprint, &other.fingerprint) else {
+            return self.repeats(other, epoch).err();
         };
-        Err(format!("the runs first differ {moment}. {}", self.cause(earlier, [new, old])))
+        let difference = difference_in(ours.divergence(theirs)?, epoch);
+        Some(match ours.inexact.as_ref().or(theirs.inexact.as_ref()) {
+            Some(reason) => format!("{difference}, and one of them was not exact: {reason}"),
+            None => difference,
+        })
     }
 
     /// Checks that this run is the same as an earlier one up to the last checkpoint before a time of the monotonic clock.
@@ -232,7 +238,7 @@ impl Record {
     pub fn changed_file(&self, earlier: &Record) -> Option<String> {
         let (new, old) = self.fingerprint.as_ref().zip(earlier.fingerprint.as_ref())?;
         let mut of_system =
-            old.inputs.iter().filter(|(path, _)| ![PROGRAM, JOB, Keeping::FILE].contains(&path.as_str()));
+            old.inputs.iter().filter(|(path, _)| ![PROGRAM, JOB, Cue::FILE, Keeping::FILE].contains(&path.as_str()));
         let (path, _) = of_system.find(|(path, hash)| {
             new.inputs.get(*path).is_some_and(|now| now != *hash && !now.starts_with(TIME_ONLY))
         })?;
@@ -303,6 +309,18 @@ impl Record {
         let text = sentences.join(". ");
         self.project().map_or(text.clone(), |project| project.with_real_paths(&text, str::to_owned))
     }
+}
+
+fn difference_in(period: [Duration; 2], epoch: Option<u64>) -> String {
+    let epoch = epoch.filter(|epoch| *epoch > 0);
+    let start = epoch.map_or(0.0, |epoch| (epoch as i64 - super::START_NS) as f64 / 1e9);
+    let moment = match period.map(|time| time.as_secs_f64() - start) {
+        [from, to] if epoch.is_none() => format!("between {from:.2} s and {to:.2} s after the start of the nodes"),
+        [_, ..=0.0] => "while the nodes start".to_owned(),
+        [..0.0, to] => format!("while the nodes start, or in the first {to:.3} s"),
+        [from, to] => format!("between {from:.3} s and {to:.3} s"),
+    };
+    format!("the runs first differ {moment}")
 }
 
 fn machine() -> String {

@@ -1,11 +1,16 @@
 //! The process that runs the simulator.
 
-use super::{COMMAND, Message, PROGRAM, RUNS, Record, host, inputs::simulation_of, pack, record::PackStep};
+use super::{
+    COMMAND, Message, PROGRAM, RUNS, Record, host,
+    inputs::{may_preempt, simulation_of},
+    pack,
+    record::PackStep,
+};
 use crate::{
     binaries,
     exit::Exit,
     machine::Mend,
-    mounts, output_times,
+    mounts, output_times, program,
     store::{REACHED_BEFORE, RunDir, SOCKETS, read_json, save_json},
     test::RunSpec,
     world::sandbox::{self, Obstacle},
@@ -19,11 +24,26 @@ use nix::{
 };
 use simulator::{Debugging, End, Growth, Observations, Probed, Probes, Simulation, UsedFiles, timeline::Recording};
 use std::{
-    convert::Infallible, env, fs::File, io, os::unix::process::CommandExt, path::Path, process::Command, rc::Rc,
+    convert::Infallible,
+    env,
+    fs::File,
+    io,
+    os::unix::process::CommandExt,
+    path::{Path, PathBuf},
+    process::{Command, Stdio},
+    rc::Rc,
 };
 
 /// The variable that asks for a log of all system calls, and the name of that file in the run's folder.
 const CALLS: [&str; 2] = ["WHITEWATER_CALLS", "calls.txt"];
+
+/// Returns the command that starts a supervisor for the run that is prepared in this folder.
+pub(super) fn command(program: &Path, run: &RunDir) -> Command {
+    let mut command = program::command(program);
+    // With a process group of its own, the supervisor gets no Ctrl-C from the terminal.
+    command.arg(COMMAND).arg(run.path()).stdin(Stdio::null()).stdout(Stdio::piped()).process_group(0);
+    command
+}
 
 /// Simulates the run that is prepared in this folder. This process must have a single thread.
 pub fn supervise(run: &RunDir, stop_at_ns: Option<i64>) {
@@ -47,38 +67,18 @@ fn simulate(run: &RunDir, stop_at_ns: Option<i64>) -> Result<(), String> {
         return Ok(());
     }
 
-    let log = env::var_os(CALLS[0]).map(|_| reachable.path().join(CALLS[1]));
-    let mut simulation = Simulation { stop_at_ns, log, ..simulation_of(&record).map_err(unsaved)? };
-    let test = test_inside(&record)?;
-    let runs = reachable.path().join("..");
-    let sockets = File::open(runs.join(SOCKETS)).ok().filter(|_| stop_at_ns.is_some());
+    let sockets = File::open(reachable.path().join("..").join(SOCKETS)).ok().filter(|_| stop_at_ns.is_some());
     let probes = Probes {
-        reader: Some(binaries::READER),
-        may_preempt: record.job.open()?.1.iter().any(|fault| fault.kind.traits.is_inside_code),
-        coverage: read_json(&runs.join(REACHED_BEFORE)).ok(),
         debugging: sockets.as_ref().map(|sockets| debugging(sockets, &record, &reachable)),
-        timeline: record.timeline.as_ref().map(|it| Recording {
-            file: reachable.timeline(),
-            waits_at: it.waits_at,
-            has_packets: it.has_packets,
-        }),
+        ..probes_of(&record, &reachable).map_err(unsaved)?
     };
-    enter_namespaces(&record)?;
-    show_host(&record).map_err(|error| Obstacle::new("mount the files of a simulation in /etc", error).to_string())?;
-    sandbox::build_roots(&test, &mut simulation).map_err(|error| error.to_string())?;
+    let test = test_inside(&record)?;
+    let simulation = Simulation { stop_at_ns, log: call_log(&reachable), ..prepare(&record)? };
     let mut used = (record.pack_step == Some(PackStep::Collect)).then(UsedFiles::default);
-    let Probed { outcome, stacks, observations, logs } = simulation
+    let probed = simulation
         .run_with_probes(used.as_mut(), &probes)
         .map_err(|error| Obstacle::of_simulation(error).to_string())?;
-    record.fingerprint = Some(outcome.fingerprint);
-    record.is_stopped = outcome.end == End::Stopped;
-    save_json(&reachable.simulation(), &record).map_err(unsaved)?;
-    if observations != Observations::default() {
-        save_json(&reachable.observations(), &observations).map_err(unsaved)?;
-    }
-    if !stacks.files.is_empty() {
-        save_json(&reachable.stacks(), &stacks).map_err(unsaved)?;
-    }
+    save_outcome(&mut record, &probed, &reachable).map_err(unsaved)?;
     if record.is_stopped {
         Message::Stopped.send();
         pause();
@@ -94,12 +94,64 @@ fn simulate(run: &RunDir, stop_at_ns: Option<i64>) -> Result<(), String> {
         pack::collect(&used, &test, &reachable)
             .map_err(|error| format!("a file cannot be packed: {}", Mend(&error)))?;
     }
+    copy_run(&probed.logs, &reachable).map_err(unsaved)?;
+    check_end(&probed.outcome.end)
+}
+
+pub(super) fn call_log(run: &RunDir) -> Option<PathBuf> {
+    env::var_os(CALLS[0]).map(|_| run.path().join(CALLS[1]))
+}
+
+pub(super) fn probes_of(record: &Record, run: &RunDir) -> io::Result<Probes> {
+    Ok(Probes {
+        reader: Some(binaries::READER),
+        may_preempt: may_preempt(record)?,
+        coverage: read_json(&run.path().join("..").join(REACHED_BEFORE)).ok(),
+        debugging: None,
+        timeline: record.timeline.as_ref().map(|it| Recording {
+            file: run.timeline(),
+            waits_at: it.waits_at,
+            has_packets: it.has_packets,
+        }),
+    })
+}
+
+/// Gives this process the namespaces and the mounts for a simulation, and returns that.
+pub(super) fn prepare(record: &Record) -> Result<Simulation, String> {
+    let mut simulation = simulation_of(record).map_err(|error| Mend(&error).to_string())?;
+    let test = test_inside(record)?;
+    enter_namespaces(record)?;
+    show_host(record).map_err(|error| Obstacle::new("mount the files of a simulation in /etc", error).to_string())?;
+    sandbox::build_roots(&test, &mut simulation).map_err(|error| error.to_string())?;
+    Ok(simulation)
+}
+
+pub(super) fn save_outcome(record: &mut Record, probed: &Probed, run: &RunDir) -> io::Result<()> {
+    let Probed { outcome, stacks, observations, .. } = probed;
+    record.fingerprint = Some(outcome.fingerprint.clone());
+    record.is_stopped = outcome.end == End::Stopped;
+    save_json(&run.simulation(), record)?;
+    if *observations != Observations::default() {
+        save_json(&run.observations(), observations)?;
+    }
+    if !stacks.files.is_empty() {
+        save_json(&run.stacks(), stacks)?;
+    }
+    Ok(())
+}
+
+/// Copies the run's folder out of the simulation.
+pub(super) fn copy_run(logs: &[Growth], run: &RunDir) -> io::Result<()> {
     let inside = Path::new(RUNS).join("latest");
     if inside.exists() {
-        RunDir::new(&inside).copy_to(&reachable).map_err(unsaved)?;
-        save_times(&logs, &inside, &reachable).map_err(unsaved)?;
+        RunDir::new(&inside).copy_to(run)?;
+        save_times(logs, &inside, run)?;
     }
-    match outcome.end {
+    Ok(())
+}
+
+pub(super) fn check_end(end: &End) -> Result<(), String> {
+    match end {
         End::Failed(reason) => Err(format!("the simulation cannot go on: {reason}")),
         End::Exited(code @ 1..) => Err(format!("the harness in the simulation has ended with the code {code}")),
         _ => Ok(()),

@@ -1,7 +1,6 @@
 //! Chooses how many tests run at the same time, by what one of them costs.
 
-use super::cpu;
-use crate::{memory::free_bytes, parallel::threads};
+use crate::{memory::free_bytes, parallel::threads, simulation::cpu};
 use nix::sys::resource::{UsageWho, getrusage};
 use std::time::{Duration, Instant};
 
@@ -23,12 +22,12 @@ pub struct Meter {
 
 impl Meter {
     pub fn start() -> Meter {
-        Meter { start: Instant::now(), used: processor_time() }
+        Meter { start: Instant::now(), used: cpu::total() }
     }
 
     /// Returns the number of processors that were in use on average.
     fn load(&self) -> f64 {
-        (processor_time() - self.used).as_secs_f64() / self.start.elapsed().as_secs_f64()
+        cpu::total().saturating_sub(self.used).as_secs_f64() / self.start.elapsed().as_secs_f64()
     }
 
     /// Returns the number of such tests that fit on this machine. All processes of the test must have ended.
@@ -71,11 +70,6 @@ fn machine_ticks() -> Option<(u64, u64)> {
     let text = std::fs::read_to_string("/proc/stat").ok()?;
     let ticks: Vec<u64> = text.lines().next()?.split_whitespace().filter_map(|word| word.parse().ok()).collect();
     Some((*ticks.get(3)?, ticks.iter().take(8).sum()))
-}
-
-/// Returns the processor time of this process, and of those of its children that have ended.
-fn processor_time() -> Duration {
-    cpu::used_by(UsageWho::RUSAGE_SELF) + cpu::used_by(UsageWho::RUSAGE_CHILDREN)
 }
 
 /// Returns the number of tests that fit, given the shares of the processors and of the memory that one needs.

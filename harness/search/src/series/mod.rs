@@ -15,8 +15,15 @@ pub use slice::{Slice, SliceLog, SliceRecord};
 pub use strategy::{Proposal, Strategy};
 
 use crate::{
-    checker::Results, exit::Exit, future::BoxFuture, nemesis::PlannedFault, parallel::threads, store::RunDir,
-    symptom::Symptom, test::RunSpec,
+    checker::Results,
+    exit::Exit,
+    future::BoxFuture,
+    nemesis::PlannedFault,
+    parallel::threads,
+    simulation::{Checkpoints, Launch, cpu::CpuMeter},
+    store::RunDir,
+    symptom::Symptom,
+    test::RunSpec,
 };
 use cost::Meter;
 use futures_util::future::OptionFuture;
@@ -48,6 +55,16 @@ pub trait Host {
         faults: Vec<PlannedFault>,
         interrupt: watch::Receiver<bool>,
     ) -> BoxFuture<'static, Ended>;
+    /// As [`Host::run`]. A host with this default starts each simulation cold, and cannot vary one.
+    fn launch(
+        &self,
+        test: RunSpec,
+        faults: Vec<PlannedFault>,
+        interrupt: watch::Receiver<bool>,
+        _launch: Launch,
+    ) -> BoxFuture<'static, Ended> {
+        self.run(test, faults, interrupt)
+    }
     /// Shows a line of progress, or a warning.
     fn say(&self, line: &str);
     /// Writes the report of a run that is kept whole.
@@ -69,6 +86,8 @@ pub struct Series {
     pub wanted: Box<dyn Fn(&Symptom) -> bool>,
     /// Whether each outcome is reported, and each kept run gets its report.
     pub is_verbose: bool,
+    /// The pool for the tests that have [`RunSpec::branching`].
+    pub checkpoints: Checkpoints,
     pub(crate) host: Arc<dyn Host>,
     interrupt: watch::Receiver<bool>,
     start: Instant,
@@ -92,6 +111,7 @@ impl Series {
             keep,
             wanted,
             is_verbose: true,
+            checkpoints: Checkpoints::new(None),
             host,
             interrupt,
             start,
@@ -102,7 +122,17 @@ impl Series {
     /// Returns a silent series with the same host, for tests that a strategy needs before it can go on.
     pub(crate) fn beside(&self) -> io::Result<Series> {
         let series = Series::new(Arc::clone(&self.host), self.interrupt.clone(), Keep::All)?;
-        Ok(Series { is_verbose: false, ..series })
+        Ok(Series { is_verbose: false, checkpoints: self.checkpoints.clone(), ..series })
+    }
+
+    /// As [`Series::beside`], for a last test that has to run even after an interruption.
+    pub(crate) fn uninterrupted(&self) -> io::Result<Series> {
+        Ok(Series { interrupt: watch::channel(false).1, ..self.beside()? })
+    }
+
+    /// Lets the budget count from now.
+    pub(crate) fn renew_budget(&mut self) {
+        self.start = Instant::now();
     }
 
     pub fn is_interrupted(&self) -> bool {
@@ -126,16 +156,25 @@ impl Series {
             {
                 let position = outcomes.len() + running.len();
                 let (stop, is_stopped) = watch::channel(false);
-                let run = self.host.run(proposal.test.clone(), proposal.faults.clone(), is_stopped);
+                let in_trees = CpuMeter::default();
+                let launch = Launch {
+                    variation: strategy.variation(),
+                    checkpoints: Some(self.checkpoints.clone()),
+                    meter: in_trees.clone(),
+                };
+                let run = self.host.launch(proposal.test.clone(), proposal.faults.clone(), is_stopped, launch);
                 let signals = Signals {
                     interrupt: self.interrupt.clone(),
                     is_done: is_done.clone(),
                     deadline: strategy.deadline(&proposal),
                     cpu_limit: strategy.cpu_limit(&proposal),
+                    in_trees: in_trees.clone(),
                     stop,
                 };
                 let workers = threads().div_ceil(self.jobs.unwrap_or(1));
-                let run = move || (position, proposal, run_apart(run, workers, signals), cpu::claim_ended());
+                let run = move || {
+                    (position, proposal, run_apart(run, workers, signals), cpu::claim_ended() + in_trees.used())
+                };
                 running.spawn_blocking_on(run, self.runtime.handle());
             }
             let Some(ended) = self.runtime.block_on(running.join_next()) else { break };
@@ -196,6 +235,7 @@ struct Signals {
     is_done: watch::Receiver<bool>,
     deadline: Option<Instant>,
     cpu_limit: Option<Duration>,
+    in_trees: CpuMeter,
     /// Interrupts the test.
     stop: watch::Sender<bool>,
 }
@@ -207,7 +247,7 @@ impl Signals {
             Ok(_) = self.interrupt.wait_for(|is_set| *is_set) => {}
             _ = self.is_done.wait_for(|is_set| *is_set) => {}
             () = until(self.deadline) => {}
-            Some(()) = OptionFuture::from(self.cpu_limit.map(cpu::until_used)) => {}
+            Some(()) = OptionFuture::from(self.cpu_limit.map(|limit| cpu::until_used(limit, &self.in_trees))) => {}
         }
         self.stop.send_replace(true);
         while self.is_done.changed().await.is_ok() {}

@@ -1,7 +1,7 @@
 //! The choice of the tests in a series.
 
 use super::Outcome;
-use crate::{nemesis::PlannedFault, test::RunSpec};
+use crate::{nemesis::PlannedFault, simulation::Variation, test::RunSpec};
 use std::time::{Duration, Instant};
 
 pub trait Strategy {
@@ -28,6 +28,12 @@ pub trait Strategy {
     /// results.
     fn deadline(&self, _proposal: &Proposal) -> Option<Instant> {
         None
+    }
+
+    /// Returns the variation of the test that it has just proposed.
+    #[doc(hidden)]
+    fn variation(&self) -> Variation {
+        Variation::None
     }
 
     /// Returns the CPU time after which a simulation is interrupted.

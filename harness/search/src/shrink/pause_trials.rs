@@ -1,17 +1,11 @@
 //! Runs the replays that reduce pauses.
 
 use super::{
-    Scenario, TrialRunner,
+    Scenario,
     pauses::{Replayer, Shown, without_pauses},
     trials::Trials,
 };
-use crate::{
-    checker::Results,
-    exit::Failure,
-    nemesis::pauses,
-    seed,
-    store::{RunDir, read_json},
-};
+use crate::{exit::Failure, nemesis::pauses, replays::branching, seed, simulation::Variation, store::read_json};
 use serde::{Deserialize, Serialize};
 use simulator::Observations;
 use std::time::{Duration, Instant};
@@ -52,11 +46,13 @@ impl PauseTrials<'_> {
     fn control(&mut self, scenario: &Scenario) -> Result<(), Failure> {
         let Some(controls) = &mut self.controls else { return Ok(()) };
         controls.runs += 1;
-        let seed = self.trials.test.seed;
-        self.trials.test.seed = seed::derive(seed, &format!("control/{}", controls.runs));
-        let batch = self.trials.try_out(&without_pauses(scenario), 1);
-        self.trials.test.seed = seed;
-        controls.has_shown = batch?.trials.iter().any(|trial| !trial.shown.is_empty());
+        let scenario = without_pauses(scenario);
+        let mut proposal = self.trials.proposal(&scenario);
+        proposal.test.seed = seed::derive(proposal.test.seed, &format!("control/{}", controls.runs));
+        // The user hears of each control, so it starts cold.
+        if let Some(replay) = self.trials.replays.run(proposal, &Variation::None) {
+            controls.has_shown = !self.trials.judge(&scenario, replay)?.shown.is_empty();
+        }
         Ok(())
     }
 }
@@ -67,18 +63,16 @@ impl Replayer for PauseTrials<'_> {
     fn replay(&mut self, change: &str, scenario: &Scenario) -> Result<Option<Shown>, Failure> {
         let start = Instant::now();
         self.control(scenario)?;
-        let mut batch = self.trials.try_out(scenario, 1)?;
+        let proposal = branching(self.trials.proposal(scenario), &Variation::None);
+        let Some(replay) = self.trials.replays.run(proposal, &Variation::None) else { return Ok(None) };
         self.last = start.elapsed();
-        let trial = batch.trials.pop().unwrap_or_default();
-        // Each replay, and the first trial after them, needs the seed of the recorded run.
-        self.trials.tried.clear();
+        let trial = self.trials.judge(scenario, replay)?;
         let sign = if trial.shown.is_empty() { '·' } else { '✓' };
-        self.trials.series.host.say(&format!("{:>7.1} s  {sign} {change}", self.spent().as_secs_f64()));
-        let Some((_, run)) = self.trials.shown.last().filter(|_| !trial.shown.is_empty()) else { return Ok(None) };
-        let run = RunDir::new(run);
-        let results: Results = read_json(&run.results()).map_err(Failure::trouble)?;
+        self.trials.replays.series.host.say(&format!("{:>7.1} s  {sign} {change}", self.spent().as_secs_f64()));
+        let Some((_, replay)) = self.trials.shown.last().filter(|_| !trial.shown.is_empty()) else { return Ok(None) };
+        let results = replay.outcome.judged()?;
         let count = |id| results.faults.iter().find(|fault| fault.id == id).map_or(0, pauses::count);
-        let observations: Observations = read_json(&run.observations()).unwrap_or_default();
+        let observations: Observations = read_json(&replay.run().observations()).unwrap_or_default();
         Ok(Some(Shown {
             scenario: scenario.clone(),
             counts: scenario.faults.iter().map(|fault| count(fault.id)).collect(),
@@ -89,6 +83,6 @@ impl Replayer for PauseTrials<'_> {
 
     fn has_time(&self) -> bool {
         let is_settled = self.controls.is_some_and(|controls| controls.has_shown);
-        !is_settled && self.spent() + self.last < self.budget && !self.trials.series.is_interrupted()
+        !is_settled && self.spent() + self.last < self.budget && !self.trials.replays.series.is_interrupted()
     }
 }

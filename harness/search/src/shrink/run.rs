@@ -10,8 +10,9 @@ use crate::{
     nearest,
     nemesis::PlannedFault,
     parallel,
-    series::{JOBS_MAX, Keep, Series},
-    store::{RunDir, read_json, replace_json},
+    replays::Replays,
+    series::{JOBS_MAX, Series},
+    store::{RunDir, replace_json},
     system::Profile,
     test::RunSpec,
     verdict::{Accusation, Evidence},
@@ -84,16 +85,15 @@ impl Shrinking {
 
     fn trials(&mut self, folder: &Path, mut series: Series, tell_failure: fn(&str)) -> Trials {
         self.test.out = folder.join("trials");
-        series.keep = Keep::All;
         series.jobs = self.jobs;
         series.budget = self.budget;
-        series.is_verbose = false;
         Trials {
-            series,
+            replays: Replays::new(series),
             test: self.test.clone(),
             bug: self.bug.clone(),
             wanted: self.wanted.clone(),
             shown: Vec::new(),
+            first_miss: None,
             failures: BTreeMap::new(),
             tell_failure,
             tried: Vec::new(),
@@ -108,12 +108,15 @@ impl Shrinking {
     pub fn reduce_pauses(&mut self, folder: &Path, series: Series) -> Result<bool, Failure> {
         fs::create_dir_all(folder.join("trials")).map_err(Failure::trouble)?;
         let mut trials = self.trials(folder, series, |_| {});
-        let mut replays = PauseTrials::new(&mut trials, self.budget);
-        replays.controls = Some(Controls::default());
-        let reduced = pauses::reduce(self.whole(), &mut replays)?;
-        replace_json(&folder.join(Controls::FILE), &replays.controls).map_err(Failure::trouble)?;
-        let run = reduced.and_then(|reduced| trials.shown.iter().find(|(scenario, _)| *scenario == reduced.scenario));
-        run.iter().try_for_each(|(_, run)| fs::rename(run, folder.join("run"))).map_err(Failure::trouble)?;
+        let reduce = |trials: &mut Trials| {
+            let mut replays = PauseTrials::new(trials, self.budget);
+            replays.controls = Some(Controls::default());
+            let reduced = pauses::reduce(self.whole(), &mut replays)?;
+            replace_json(&folder.join(Controls::FILE), &replays.controls).map_err(Failure::trouble)?;
+            Ok(reduced.filter(|_| !trials.replays.series.is_interrupted()))
+        };
+        let replay = trials.confirmed(reduce, |reduced| &reduced.scenario)?.and_then(|(_, replay)| replay);
+        let run = replay.map(|replay| replay.keep_as(&folder.join("run"))).transpose().map_err(Failure::trouble)?;
         fs::remove_dir_all(&self.test.out).map_err(Failure::trouble)?;
         Ok(run.is_some())
     }
@@ -125,34 +128,37 @@ impl Shrinking {
     /// If a trial cannot be run, or the folder cannot be changed.
     pub fn run(&mut self, folder: &Path, series: Series, tell_failure: fn(&str)) -> Result<Found, Failure> {
         let mut trials = self.trials(folder, series, tell_failure);
+        let Some((mut shrunk, replay)) = trials.confirmed(|trials| self.reduce(trials), |shrunk| &shrunk.scenario)?
+        else {
+            fs::remove_dir_all(folder).map_err(Failure::trouble)?;
+            return Ok(Err(trials.failures.into_values().collect()));
+        };
+        // The search takes any trial that does not begin for an interruption.
+        if shrunk.ending == Ending::Interrupted && !trials.replays.series.is_interrupted() {
+            shrunk.ending = Ending::Budget;
+        }
+        if let Some(replay) = &replay {
+            self.test.seed = replay.proposal.test.seed;
+            self.test.branch_seed = replay.proposal.test.branch_seed;
+        }
+        let run = replay.map(|replay| replay.keep_as(&folder.join("run"))).transpose().map_err(Failure::trouble)?;
+        fs::remove_dir_all(&self.test.out).map_err(Failure::trouble)?;
+        Ok(Ok((shrunk, run)))
+    }
+
+    fn reduce(&self, trials: &mut Trials) -> Result<Option<Shrunk>, Failure> {
         let mut starts = self.starts.clone();
         let mut settings =
             Settings { budget: self.budget, side_by_side: self.jobs.unwrap_or(JOBS_MAX), seen_ns: self.seen_ns };
         if pauses::has_pauses(self.whole()) {
-            let mut replays = PauseTrials::new(&mut trials, self.budget.mul_f64(PAUSES_SHARE));
+            let mut replays = PauseTrials::new(trials, self.budget.mul_f64(PAUSES_SHARE));
             if let Some(reduced) = pauses::reduce(self.whole(), &mut replays)? {
                 starts = vec![reduced.scenario];
                 settings.seen_ns = None;
             }
             settings.budget = self.budget.saturating_sub(replays.spent());
         }
-        let Some(mut shrunk) = shrink(&starts, &self.wanted, settings, &mut trials)? else {
-            fs::remove_dir_all(folder).map_err(Failure::trouble)?;
-            return Ok(Err(trials.failures.into_values().collect()));
-        };
-        // The search takes any trial that does not begin for an interruption.
-        if shrunk.ending == Ending::Interrupted && !trials.series.is_interrupted() {
-            shrunk.ending = Ending::Budget;
-        }
-        let kept = RunDir::new(folder.join("run"));
-        let run = trials.shown.iter().find(|(scenario, _)| *scenario == shrunk.scenario);
-        let run =
-            run.map(|(_, run)| fs::rename(run, kept.path()).map(|()| kept)).transpose().map_err(Failure::trouble)?;
-        if let Some(run) = &run {
-            self.test.seed = read_json::<RunSpec>(&run.test()).map_err(Failure::trouble)?.seed;
-        }
-        fs::remove_dir_all(&self.test.out).map_err(Failure::trouble)?;
-        Ok(Ok((shrunk, run)))
+        shrink(&starts, &self.wanted, settings, trials)
     }
 }
 

@@ -3,23 +3,26 @@
 use super::{Batch, Scenario, Step, Symptom, Tempo, Trial, TrialRunner};
 use crate::{
     exit::{Exit, Failure},
-    series::{Outcome, Proposal, Series},
+    replays::{Confirmation, Replay, Replays, branching},
+    series::{Outcome, Proposal},
+    simulation::Variation,
     statistics::Rate,
-    store::RunDir,
     test::RunSpec,
     verdict::{Accusation, Evidence},
 };
-use std::{collections::BTreeMap, fs, path::PathBuf, time::Instant};
+use std::{collections::BTreeMap, time::Instant};
 
 /// The runner of trials.
 pub struct Trials {
-    pub series: Series,
+    pub replays: Replays,
     /// The settings that all trials share.
     pub test: RunSpec,
     pub bug: Accusation,
     pub wanted: Vec<Symptom>,
     /// For each scenario that may be the result, the last run that showed a symptom.
-    pub shown: Vec<(Scenario, PathBuf)>,
+    pub shown: Vec<(Scenario, Replay)>,
+    /// The first run that showed none.
+    pub first_miss: Option<Replay>,
     /// The trials that showed no wanted symptom, by their exit code: how many there were, and the reason of the last one.
     pub failures: BTreeMap<u8, (u64, String)>,
     pub tell_failure: fn(&str),
@@ -36,17 +39,85 @@ fn shown(evidence: &Evidence, bug: &Accusation, wanted: &[Symptom]) -> Trial {
 
 impl Trials {
     /// Notes why a trial has not shown a wanted symptom. The first one that could not show it is reported at once.
-    fn note_failure(&mut self, Outcome { exit, reason, .. }: Outcome) {
+    fn note_failure(&mut self, Outcome { exit, reason, .. }: &Outcome) {
         let (count, last) = self.failures.entry(exit.code()).or_default();
-        if *count == 0 && ![Exit::Valid, Exit::Violation, Exit::Interrupted].contains(&exit) {
-            (self.tell_failure)(&reason);
+        if *count == 0 && ![Exit::Valid, Exit::Violation, Exit::Interrupted].contains(exit) {
+            (self.tell_failure)(reason);
         }
-        (*count, *last) = (*count + 1, reason);
+        (*count, *last) = (*count + 1, reason.clone());
     }
 
-    /// Removes the run of a scenario, if one is kept. If that fails, it is removed with its parent folder at the end.
     fn forget(&mut self, scenario: &Scenario) {
-        self.shown.extract_if(.., |(known, _)| known == scenario).for_each(|(_, run)| drop(fs::remove_dir_all(run)));
+        self.shown.retain(|(known, _)| known != scenario);
+    }
+
+    pub fn proposal(&self, scenario: &Scenario) -> Proposal {
+        Proposal::new("trial", (self.test.with(|base| scenario.test(&base)), scenario.faults.clone()))
+    }
+
+    /// With the first seed, a simulation begins like the recorded one. Its second use would only repeat a trial.
+    fn next_proposal(&mut self, scenario: &Scenario) -> Proposal {
+        let mut proposal = self.proposal(scenario);
+        let test = &mut proposal.test;
+        if self.tried.contains(scenario) {
+            let others = self.tried.len() as u64;
+            if test.is_cued() {
+                test.branch_seed = Some(test.branch_seed.unwrap_or(0).wrapping_add(others));
+            } else {
+                test.seed = test.seed.wrapping_add(others);
+            }
+        }
+        if test.deterministic {
+            self.tried.push(scenario.clone());
+        }
+        branching(proposal, &Variation::None)
+    }
+
+    /// Keeps the run if it shows a symptom.
+    pub fn judge(&mut self, scenario: &Scenario, mut replay: Replay) -> Result<Trial, Failure> {
+        let trial = shown(&Evidence::read(&replay.run(), replay.outcome.judged()?), &self.bug, &self.wanted);
+        if replay.outcome.is_interrupted() && replay.proposal.test.deterministic {
+            // No run can repeat it.
+            return Ok(Trial::default());
+        }
+        if trial.shown.is_empty() {
+            self.note_failure(&replay.outcome);
+            replay.delete_folder();
+            self.first_miss.get_or_insert(replay);
+        } else {
+            self.forget(scenario);
+            self.shown.push((scenario.clone(), replay));
+        }
+        Ok(trial)
+    }
+
+    /// Runs a reduction, and returns its result with a cold run that shows it. If branches have misled it, it runs again.
+    pub fn confirmed<T>(
+        &mut self,
+        mut reduce: impl FnMut(&mut Trials) -> Result<Option<T>, Failure>,
+        scenario_of: fn(&T) -> &Scenario,
+    ) -> Result<Option<(T, Option<Replay>)>, Failure> {
+        loop {
+            let result = reduce(self)?;
+            let mut witness = match result.as_ref().map(scenario_of) {
+                Some(scenario) => self.shown.drain(..).find(|(known, _)| known == scenario).map(|(_, replay)| replay),
+                None => self.first_miss.take().filter(|_| !self.replays.series.is_interrupted()),
+            };
+            let mut last = Replays::new(self.replays.series.uninterrupted().map_err(Failure::machine)?);
+            match witness.as_mut().map(|witness| last.confirm(witness)) {
+                None | Some(Confirmation::Exact) => return Ok(result.map(|result| (result, witness))),
+                Some(Confirmation::Unfinished) => return Ok(None),
+                Some(Confirmation::Differs) => self.begin_again(),
+            }
+        }
+    }
+
+    fn begin_again(&mut self) {
+        self.shown.clear();
+        self.first_miss = None;
+        self.failures.clear();
+        self.tried.clear();
+        self.replays.series.renew_budget();
     }
 }
 
@@ -54,49 +125,26 @@ impl TrialRunner for Trials {
     type Error = Failure;
 
     fn try_out(&mut self, scenario: &Scenario, count: usize) -> Result<Batch, Failure> {
-        let (start, count, mut trials) = (Instant::now(), count.min(self.series.jobs.unwrap_or(1)), Vec::new());
-        let propose = |_| {
-            let mut test = self.test.with(|base| scenario.test(&base));
-            // With the first seed, a simulation begins like the recorded one. Its second use would only repeat a trial.
-            if test.deterministic {
-                let others = if self.tried.contains(scenario) { self.tried.len() } else { 0 };
-                test.seed = test.seed.wrapping_add(others as u64);
-                self.tried.push(scenario.clone());
-            }
-            Proposal::new("trial", (test, scenario.faults.clone()))
-        };
-        let proposals = (0..count).map(propose).collect();
-        let mut ended = Vec::new();
-        self.series.run_all(proposals, &mut |outcome| {
-            ended.push(outcome.clone());
-            Ok::<_, Failure>(())
-        })?;
+        let start = Instant::now();
+        let count = count.min(self.replays.series.jobs.unwrap_or(1));
+        let proposals = (0..count).map(|_| self.next_proposal(scenario)).collect();
+        let ended = self.replays.run_all(proposals, &Variation::None);
         let proposed = ended.len();
-        for outcome in ended {
-            let results = match outcome.judged() {
-                // The clusters may have kept each other from starting.
-                Err(failure) if count > 1 && failure.exit == Exit::Trouble => {
-                    self.note_failure(outcome);
-                    continue;
-                }
-                results => results?,
-            };
-            let run = RunDir::new(outcome.folder.clone().unwrap_or_default());
-            let trial = shown(&Evidence::read(&run, results), &self.bug, &self.wanted);
-            if trial.shown.is_empty() {
-                let _removed_in_the_end = fs::remove_dir_all(run.path());
-                self.note_failure(outcome);
+        let mut trials = Vec::new();
+        for replay in ended {
+            // The clusters may have kept each other from starting.
+            let may_be_crowded = count > 1 && replay.outcome.exit == Exit::Trouble;
+            if replay.outcome.results.is_none() && (may_be_crowded || replay.outcome.is_interrupted()) {
+                self.note_failure(&replay.outcome);
             } else {
-                self.forget(scenario);
-                self.shown.push((scenario.clone(), run.path().to_owned()));
+                trials.push(self.judge(scenario, replay)?);
             }
-            trials.push(trial);
         }
         let have_all_started = trials.len() == proposed;
-        if self.series.is_interrupted() {
+        if self.replays.series.is_interrupted() {
             trials.clear();
         } else if !have_all_started {
-            self.series.jobs = Some(count / 2);
+            self.replays.series.jobs = Some(count / 2);
             if trials.is_empty() {
                 trials = self.try_out(scenario, count)?.trials;
             }
@@ -124,6 +172,6 @@ impl TrialRunner for Trials {
         let Rate { shown, trials } = step.rate;
         let (spent, change) = (step.spent.as_secs_f64(), &step.change);
         let line = format!("{spent:>7.1} s  {sign} {change:<34} shown in {shown} of {trials:<2}  {}", step.scenario);
-        self.series.host.say(&line);
+        self.replays.series.host.say(&line);
     }
 }

@@ -38,8 +38,8 @@ impl Cue {
         times
     }
 
-    /// Returns the cues of a test for the simulator, and the content of their file.
-    pub fn all(test: &RunSpec, plan: &[PlannedFault]) -> io::Result<(Vec<simulator::Cue>, Vec<u8>)> {
+    /// Returns the cues of a test for the simulator, each with its bytes in their file.
+    pub fn all(test: &RunSpec, plan: &[PlannedFault]) -> io::Result<Vec<(simulator::Cue, Vec<u8>)>> {
         let faults = plan.iter().map(|fault| Cue::Fault(fault.id, Box::new(ScheduledFault::of(fault))));
         // A replay with another seed has to differ after its start, too.
         let branch_seed = test.branch_seed.map(|branch| seed::derive(test.seed, &format!("branch/{branch}")));
@@ -48,20 +48,20 @@ impl Cue {
         all.extend(test.later_seed.map(|(time, seed)| (time, Cue::Seed(seed))));
         all.push((test.time_limit_ms * 1_000_000, Cue::End));
         all.sort_by_key(|(time, _)| *time);
-        let (mut cues, mut file) = (Vec::new(), Vec::new());
+        let mut cues = Vec::new();
         for (time, cue) in all {
             let text = serde_json::to_vec(&cue)?;
             let seed = if let Cue::Seed(seed) | Cue::BranchSeed(seed) = cue { Some(seed) } else { None };
-            file.extend(text.len().to_le_bytes().into_iter().chain(text));
-            cues.push(simulator::Cue { time: time.cast_signed(), seed });
+            let bytes = text.len().to_le_bytes().into_iter().chain(text).collect();
+            cues.push((simulator::Cue { time: time.cast_signed(), seed }, bytes));
         }
-        Ok((cues, file))
+        Ok(cues)
     }
 
-    /// Passes each fault to a function when its cue comes, and returns at the end of the workload. `epoch` is its start.
-    pub async fn follow(cluster: &Cluster, epoch: u64, mut each: impl FnMut(PlannedFault)) -> io::Result<()> {
-        let (mut counter, mut file) =
-            (Receiver::from_file_unchecked(simulator::guest::open_cues(epoch)?)?, File::open(Cue::FILE)?);
+    /// Passes each fault to a function when its cue comes, and returns at the end of the workload.
+    /// `counter` is from [`simulator::guest::open_cues`].
+    pub async fn follow(cluster: &Cluster, counter: File, mut each: impl FnMut(PlannedFault)) -> io::Result<()> {
+        let (mut counter, mut file) = (Receiver::from_file_unchecked(counter)?, File::open(Cue::FILE)?);
         loop {
             counter.read_u64().await?;
             // A buffer would let later cues change the run.

@@ -93,6 +93,11 @@ impl TestRun<'_> {
         self.watchers.phase(Phase::Workload);
         let (clock, planned) = (clients.clock, self.test.time_limit_ms * 1_000_000);
         let limit = if self.test.pacing == Some(Pacing::Open) || self.test.is_cued() { UNLIMITED_NS } else { planned };
+        let unreadable = |error| RunError::Io { path: Cue::FILE.into(), error };
+        // The first checkpoint is saved at this call, so it comes before any client starts. The times of later checkpoints
+        // count from its epoch, so runs without cues make it, too.
+        let counter = self.test.deterministic.then(|| simulator::guest::open_cues(clock.epoch()));
+        let counter = counter.transpose().map_err(unreadable)?;
         let mut generator = self.workload.generator(self.test);
         if self.test.is_idle() {
             generator = Box::new(Idle(generator));
@@ -170,15 +175,13 @@ impl TestRun<'_> {
             }
         };
         let cued = async {
-            if !self.test.is_cued() {
-                return Ok(());
-            }
+            let Some(counter) = counter.filter(|_| self.test.is_cued()) else { return Ok(()) };
             let each = move |fault| {
                 log.plan(&fault);
                 let _is_over = cue.send(fault);
             };
             let followed = tokio::select! {
-                followed = Cue::follow(cluster, clock.epoch(), each) => followed,
+                followed = Cue::follow(cluster, counter, each) => followed,
                 () = told(&over) => Ok(()),
             };
             pace.finish();
@@ -212,7 +215,7 @@ impl TestRun<'_> {
             Err(error) = launch => return Err(error),
             gone = self.folders.gone() => return Err(gone),
         };
-        cued.map_err(|error| RunError::Io { path: Cue::FILE.into(), error })?;
+        cued.map_err(unreadable)?;
         if self.test.notes_events {
             save(self.run.events(), &seen)?;
         }

@@ -1,5 +1,7 @@
 //! `whitewater bench`: runs a measurement, and prints its result.
 
+mod branches;
+
 use super::print;
 use crate::{Failure, cli::Format, exit::Exit, interrupt};
 use bench::experiment::{self, Experiment};
@@ -10,17 +12,29 @@ use whitewater_engine::world::sandbox;
 pub struct BenchCommandOptions {
     #[command(flatten)]
     measurement: experiment::BenchOptions,
+    #[command(subcommand)]
+    of_series: Option<SeriesExperiment>,
     /// How to print the result
     #[arg(long, global = true, value_name = "FORMAT", default_value = "human")]
     format: Format,
 }
 
-pub fn run(BenchCommandOptions { measurement, format }: &BenchCommandOptions) -> Result<Exit, Failure> {
+/// The measurements that run whole tests in this process.
+#[derive(Debug, clap::Subcommand)]
+enum SeriesExperiment {
+    /// Run deterministic tests from checkpoints, and compare the fingerprint and the CPU time of each with its run from the beginning
+    Branches(Box<branches::BranchesOptions>),
+}
+
+pub fn run(BenchCommandOptions { measurement, of_series, format }: &BenchCommandOptions) -> Result<Exit, Failure> {
     if let Some(Experiment::RingNode { own, next, messages }) = measurement.experiment {
         return experiment::ring_node(own, next, messages).map(|()| Exit::Valid).map_err(Failure::machine);
     }
     if cfg!(debug_assertions) {
         eprintln!("warning: this is a development build; for numbers that mean something, use `cargo run --release`");
+    }
+    if let Some(SeriesExperiment::Branches(options)) = of_series {
+        return branches::run(options, *format);
     }
     if matches!(measurement.experiment, Some(Experiment::Switch(_) | Experiment::Disks(_))) {
         sandbox::enter().map_err(Failure::trouble)?;
