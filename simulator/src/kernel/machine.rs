@@ -1,7 +1,7 @@
 //! The machine that programs see: the same process IDs in each run, empty temporary folders, and no real network.
 
 use crate::{
-    FILE_BYTES_MAX, PRIVATE_FOLDERS, Refusal, Simulation,
+    FILE_BYTES_MAX, PRIVATE_FOLDERS, Refusal, SCRATCH_SOURCE, Simulation,
     linux::{Memory, Pointer, descriptor, process},
 };
 use nix::{
@@ -110,7 +110,13 @@ fn mount_folders(simulation: &Simulation) -> io::Result<()> {
         .map_err(Refusal::to(Refusal::MOUNT_PROC))?;
     let options = format!("size={FILE_BYTES_MAX},nr_inodes=1m,mode=1777");
     for folder in PRIVATE_FOLDERS.into_iter().chain(["/sys"]).filter(|folder| Path::new(folder).is_dir()) {
-        mount(Some("tmpfs"), folder, Some("tmpfs"), MsFlags::MS_NOSUID | MsFlags::MS_NODEV, Some(options.as_str()))?;
+        mount(
+            Some(SCRATCH_SOURCE),
+            folder,
+            Some("tmpfs"),
+            MsFlags::MS_NOSUID | MsFlags::MS_NODEV,
+            Some(options.as_str()),
+        )?;
     }
     simulation.folders.iter().try_for_each(fs::create_dir_all)?;
     for (source, target) in sources {

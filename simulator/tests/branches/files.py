@@ -1,5 +1,6 @@
 """Programs that change files and mounts before, between and after the checkpoints."""
 
+import ctypes
 import fcntl
 import mmap
 import os
@@ -17,6 +18,7 @@ from guest import attempt, child, libc, rest
 READ_ONLY, REMOUNT, BIND, RECURSIVE, SLAVE, SHARED = 1, 1 << 5, 1 << 12, 1 << 14, 1 << 19, 1 << 20
 NEW_MOUNTS, NEW_USERS = 1 << 17, 1 << 28
 DETACH = 2
+GETDENTS = 78
 BOX = "/dev/shm/box"
 PAGE = mmap.PAGESIZE
 OPTIONS = "size=4g,nr_inodes=1m"
@@ -208,10 +210,10 @@ def mounts() -> None:
     mount("tmpfs", "left")
 
 
-def prepare_overlay() -> None:
-    """Runs outside of the simulation, and starts it."""
+def in_box() -> None:
+    """Runs outside of the simulation, and starts it in a folder with an overlay."""
     mount("tmpfs", "/dev/shm")
-    os.mkdir(BOX)
+    shutil.copytree(Path(__file__).parent, BOX)
     os.chdir(BOX)
     write(*(f"image/{name}" for name in ["a/early", "a/late", "a/gone", "b/c/file", "lib/code", "d/file", "mapped"]))
     for path in Path("image").rglob("*"):
@@ -222,7 +224,7 @@ def prepare_overlay() -> None:
         os.utime(name, (7, 7))
     layers = f"lowerdir={BOX}/image,upperdir={BOX}/layer/upper,workdir={BOX}/layer/work"
     mount("overlay", "layer/root", 0, "overlay", f"{layers},userxattr,xino=on")
-    os.execv(sys.argv[2], sys.argv[2:])
+    os.execvp(sys.argv[2], [word.replace(__file__, f"{BOX}/files.py") for word in sys.argv[2:]])
 
 
 def overlay() -> None:
@@ -255,6 +257,12 @@ def overlay() -> None:
         shutil.rmtree(folder)
 
 
+def contents_in_overlay() -> None:
+    """Only here does fallocate(2) reach the real kernel."""
+    os.chdir(f"{BOX}/layer/root/d")
+    contents()
+
+
 def file_of_machine() -> None:
     rest()
     write(f"{BOX}/image/new")
@@ -267,12 +275,29 @@ def private_map() -> None:
     Path("code").write_text("other")
 
 
+def mode_on_machine() -> None:
+    path = Path(BOX, "image/mapped")
+    path.read_text()
+    rest()
+    path.chmod(0o600)
+
+
+def reserved_and_sparse() -> None:
+    os.posix_fallocate(os.open(f"{BOX}/layer/root/file", os.O_RDWR | os.O_CREAT), 9 * PAGE, PAGE)
+    rest()
+
+
+def old_listing() -> None:
+    rest()
+    libc.syscall(GETDENTS, os.open(".", os.O_RDONLY), ctypes.create_string_buffer(PAGE), PAGE)
+
+
 def other_file_system() -> None:
     mount("ramfs", "other", 0, "ramfs", "")
     rest()
 
 
-if sys.argv[1] != "prepare_overlay":
+if sys.argv[1] != "in_box":
     os.mkdir("/var/tmp/files")
     os.chdir("/var/tmp/files")
 if sys.argv[1] in ["names", "contents"]:

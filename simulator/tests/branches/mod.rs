@@ -1,5 +1,7 @@
 //! Compares the branches of small programs with their cold runs.
 
+mod machine;
+
 use super::{PYTHON, can_simulate, skip};
 use simulator::branch::Tree;
 use std::process::Command;
@@ -11,8 +13,14 @@ const RUNS: usize = 4;
 
 /// Returns the standard output and error of a function in a file of this folder.
 fn run(file: &str, function: &str, has_checkpoints: bool) -> [String; 2] {
+    run_below(&[], file, function, has_checkpoints)
+}
+
+/// `wrapper` has further arguments of unshare(1), which may end with a program that starts the simulator.
+fn run_below(wrapper: &[&str], file: &str, function: &str, has_checkpoints: bool) -> [String; 2] {
     let mut command = Command::new("unshare");
-    command.args(["--map-current-user", "--keep-caps", env!("CARGO_BIN_EXE_simulator"), "1", PYTHON, "-uB"]);
+    command.args(["--map-current-user", "--keep-caps"]).args(wrapper);
+    command.args([env!("CARGO_BIN_EXE_simulator"), "1", PYTHON, "-uB"]);
     command.arg(format!("{}/tests/branches/{file}.py", env!("CARGO_MANIFEST_DIR"))).arg(function);
     command.envs(has_checkpoints.then_some(("SIMULATOR_CHECKPOINTS", CHECKPOINTS_MS)));
     let output = command.output().expect("unshare is installed");
@@ -45,6 +53,21 @@ macro_rules! programs {
 
 programs!(processes: threads signals children sessions subreaper memory segments);
 programs!(descriptors: numbers pipes unix_sockets network epoll locks);
+programs!(files: names contents unnamed mounts);
+
+#[test]
+fn files_that_cannot_be_restored_are_named() {
+    if can_branch() {
+        for (function, reason) in [
+            ("private_map", "/var/tmp/files/code is mapped by a program"),
+            ("other_file_system", "/var/tmp/files/other has a new file system of the type ramfs"),
+            ("old_listing", "the old call `getdents`"),
+        ] {
+            let [_, error] = run("files", function, true);
+            assert!(error.contains(reason), "{error}");
+        }
+    }
+}
 
 #[test]
 fn a_state_that_cannot_be_saved_is_named_and_the_attempts_leave_no_trace() {

@@ -93,6 +93,11 @@ impl Kernel {
                 family.subreapers.extend((second != 0).then_some(own));
                 return None;
             }
+            // The real kernel serves it, with the order and the numbers of the restored files.
+            SYS_getdents => {
+                self.depart(&format!("{} lists a folder with the old call `getdents`", self.program()));
+                return None;
+            }
             // Each user of a pseudoterminal has to unlock it.
             SYS_ioctl if second as u64 == TIOCSPTLCK => {
                 self.depart(&format!("{} uses a pseudoterminal", self.program()));

@@ -3,6 +3,7 @@
 use super::{
     namespace::{Namespace, OWN_NAMESPACE},
     overlay::Overlay,
+    path::refusal,
     store::Store,
     tmpfs::Tmpfs,
 };
@@ -29,18 +30,21 @@ pub fn find(store: &Rc<Store>) -> io::Result<Initial> {
     mounts.sort_by_key(|mount| mount.path.as_os_str().len());
     let private = Vec::from_iter(PRIVATE_FOLDERS.into_iter().chain(["/sys"]).flat_map(fs::canonicalize));
     let mut systems = BTreeMap::new();
-    for mount in mounts.iter().filter(|mount| mount.kind == "tmpfs") {
-        let is_private = private.contains(&mount.path);
-        if (is_private || mount.source == SCRATCH_SOURCE)
-            && !systems.contains_key(&mount.device)
+    for mount in mounts.iter().filter(|mount| mount.kind == "tmpfs" && mount.source == SCRATCH_SOURCE) {
+        if !systems.contains_key(&mount.device)
             && let Some(root) = namespace.locate_on(mount.id, &mount.path)
         {
             // The first step fails for a file system of an outer user namespace.
             match mount::reconfigure(&root).and_then(|()| Tmpfs::new(store, &namespace, mount)) {
                 Ok(system) => _ = systems.insert(mount.device, system),
-                Err(error) if is_private => return Err(error),
+                Err(error) if private.contains(&mount.path) => return Err(error),
                 Err(_) => {}
             }
+        }
+    }
+    for folder in private {
+        if !systems.contains_key(&fs::metadata(&folder)?.dev()) {
+            return Err(refusal(&folder, "shows a folder of the real machine, which no checkpoint may roll back"));
         }
     }
     let clock = fs::metadata(SHARED_MEMORY)?;

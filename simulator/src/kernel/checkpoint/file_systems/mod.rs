@@ -1,5 +1,16 @@
 //! Saves the files and the mounts of a simulation, and rolls them back in place.
 //!
+//! | step of a restore | in |
+//! | --- | --- |
+//! | remove the later mounts | `mounts` |
+//! | roll back each tmpfs, through a mount that no program sees | `tmpfs`, `names`, `node`, `content`, `store` |
+//! | make overlays show their restored layers | `overlay` |
+//! | add the missing mounts | `mounts` |
+//! | check the files that cannot be rolled back | `usage` |
+//! | make deleted files anew, and open files again | `unnamed`, `reference` |
+//!
+//! A file that is made anew gets its old number from [`identity`].
+//!
 //! Files of the real machine are never written. If a program has changed one, a run from the start would find that change,
 //! and the beginning in a checkpoint has not. So the tree then refuses to save and to restore.
 

@@ -16,7 +16,7 @@ use crate::{
     kernel::{Inode, inode::Inodes},
     linux::mount::{self, Mount},
 };
-use rustc_hash::FxHashSet;
+use rustc_hash::{FxHashMap, FxHashSet};
 use std::{
     collections::BTreeMap,
     fs::{self, File, Metadata},
@@ -90,6 +90,7 @@ impl Overlay {
     /// Adds the files of the upper layer to `mapped`, because the simulator does not follow the maps of an overlay.
     pub fn save(&self, inodes: &Inodes, mapped: &mut FxHashSet<Inode>) -> io::Result<Vec<Entry>> {
         let mut entries = Vec::new();
+        let mut identities = FxHashMap::default();
         let mut left = self.list(Path::new("/"))?;
         while let Some((path, status)) = left.pop() {
             if status.is_dir() {
@@ -100,6 +101,10 @@ impl Overlay {
             let mut shown = None;
             if !is_whiteout(&status) {
                 let inode = Inode::from(&fs::symlink_metadata(self.merged(&path))?);
+                // The first name of a copied file keeps the number of its original, but only while it is cached.
+                if *identities.entry(status.ino()).or_insert(inode) != inode {
+                    return Err(refusal(&path, "is a new hard link to a file of an image"));
+                }
                 let is_of_machine = inodes.is_file_of_machine(&status);
                 shown = Some(Shown { inode, access: Access::of(&status), is_of_machine });
             }
