@@ -11,7 +11,8 @@
 //! Unless the user chooses, the search simulates one short trial twice. Its trials are real if the budget is under a
 //! minute, if a simulation costs too much CPU time, or if the fingerprints differ. A failure that shows without faults in
 //! three simulations, and in neither of two real runs, is a limit of the simulator and no finding. A long search ends
-//! with real trials, because a simulation cannot show everything.
+//! with real trials, because a simulation cannot show everything. With checkpoints, the start of a simulation has an
+//! allowance of its own.
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
 mod branches;

@@ -116,7 +116,7 @@ impl<'a> Search<'a> {
     pub fn run(&mut self, series: &mut Series) -> Result<(), Failure> {
         (series.keep, series.is_verbose) = (Keep::All, false);
         (series.processor_share, series.jobs_max) = (PROCESSOR_SHARE, JOBS_MAX);
-        self.branches.are_allowed = true;
+        self.branches.pool = series.checkpoints.are_on().then(|| series.checkpoints.clone());
         self.state.is_finished = false;
         self.state.counts_trials = self.budget.counts_trials();
         self.state.requires_assertions = self.variants.first().usual.requires_assertions;

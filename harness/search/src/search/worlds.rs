@@ -163,6 +163,7 @@ impl<'a> Search<'a> {
         }
         series.jobs = Some(self.jobs.chosen.unwrap_or(2));
         series.run(&mut probe)?;
+        self.branches.are_needed = probe.cpu > probe.cpu_limit;
         let is_over = self.budget.left().is_zero() || self.is_ended();
         let is_valid = probe.ended.iter().all(|(_, outcome, _)| outcome.exit == Exit::Valid);
         let obstacle = match probe.obstacle() {

@@ -25,6 +25,9 @@ impl Search<'_> {
             return Ok(());
         }
         self.say("a branch differs from its cold replay, so all further trials start cold");
+        if let Some(pool) = &self.branches.pool {
+            pool.turn_off("a branch had differed from its cold replay");
+        }
         self.state.branching.difference = Some(Difference { sentence, cause: Cause::Unknown });
         let task = Task::Repeat { is_bearable: false, first: Some(Box::new(cold)) };
         self.branches.second_replay = Some((trial.clone(), task));

@@ -21,7 +21,7 @@ use crate::{
     exit::{Exit, Failure},
     history::Effect,
     series::{Outcome, Proposal},
-    simulation::{Record, Start},
+    simulation::{Checkpoints, Record, Start},
     test::{Branching, RunSpec},
 };
 use news::News;
@@ -34,8 +34,10 @@ const REFUSALS_MAX: u64 = 3;
 
 #[derive(Default)]
 pub(super) struct Branches {
-    /// Whether the user allows checkpoints.
-    pub are_allowed: bool,
+    /// `None` if the user has turned checkpoints off.
+    pub pool: Option<Checkpoints>,
+    /// Whether the search has chosen simulations only because they can share their starts.
+    pub are_needed: bool,
     waiting: VecDeque<ColdReplay>,
     /// The suspects that an earlier search has left.
     resumed: Vec<Suspect>,
@@ -87,7 +89,7 @@ pub(super) fn start_of(test: &RunSpec, outcome: &Outcome) -> Start {
 
 impl Search<'_> {
     pub(super) fn may_branch(&self) -> bool {
-        self.branches.are_allowed && self.state.branching.difference.is_none()
+        self.branches.pool.is_some() && self.state.branching.difference.is_none()
     }
 
     /// With a number of trials, the sequence must not depend on whether checkpoints work.
@@ -119,10 +121,15 @@ impl Search<'_> {
             (_, Some(refusal)) => {
                 self.branches.refused += 1;
                 self.state.branching.refusal.get_or_insert_with(|| refusal.clone());
+                if self.branches.are_needed && !self.shares_starts() {
+                    self.state
+                        .real_because
+                        .get_or_insert(format!("simulations start too slowly without checkpoints, and {refusal}"));
+                }
                 refusal.as_str()
             }
             _ if test.branching.is_some() => "no checkpoint of the start was available",
-            _ if !self.branches.are_allowed => "checkpoints were turned off",
+            _ if self.branches.pool.is_none() => "checkpoints were turned off",
             _ if !self.may_branch() => "a branch had differed from its cold replay",
             _ if !self.shares_starts() => "earlier checkpoints had failed",
             _ if !task.may_branch() => "measurements and confirmations start cold",
