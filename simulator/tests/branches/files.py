@@ -156,7 +156,7 @@ def enter_sandbox() -> None:
     mount("", "/", SHARED | RECURSIVE)
 
 
-def mounts() -> None:
+def mounts(leaves_volume: bool = False) -> None:
     """A harness replaces the disk of a node, whose namespace only a descriptor keeps alive."""
     home = os.getcwd()
 
@@ -170,12 +170,13 @@ def mounts() -> None:
         enter(node)
         mount("view/data/volume", "volume", BIND)
         mount("", "volume", REMOUNT | BIND | READ_ONLY)
+        mount("text", "volume/file", BIND)
         enter(harness)
 
     def fail_power() -> None:
         enter(node)
         write("/dev/shm/own", "text", "data/new")
-        print(attempt(write, "volume/file"), Path("/proc/self/mountinfo").read_text())
+        print(attempt(write, "volume/new"), Path("/proc/self/mountinfo").read_text())
         show()
         show("/dev/shm")
         unmount("volume")
@@ -199,6 +200,11 @@ def mounts() -> None:
     unmount("stage")
     enter(harness)
     boot()
+    if leaves_volume:
+        rest()
+        show()
+        unmount("nodes/data")
+        return
     child(0.5, fail_power, boot)
     rest()
     assert os.wait()[1] == 0
@@ -208,6 +214,10 @@ def mounts() -> None:
     shutil.rmtree("nodes/data")
     mount("tmpfs", "left")
     mount("tmpfs", "left")
+
+
+def volume_without_disk() -> None:
+    mounts(leaves_volume=True)
 
 
 def in_box() -> None:

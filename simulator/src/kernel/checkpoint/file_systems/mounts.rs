@@ -56,6 +56,12 @@ fn by_parent(mounts: &[Mount]) -> FxHashMap<Option<u64>, Vec<&Mount>> {
     children
 }
 
+/// Returns whether a present mount serves as a saved one. A slave whose master was unmounted cannot get another one.
+fn can_stay(old: &Mount, new: &Mount) -> bool {
+    let has_lost_master = old.propagation.master.is_some() && new.propagation.master.is_none();
+    new.device == old.device && new.root == old.root && new.path == old.path && !has_lost_master
+}
+
 impl<'a> Remounting<'a> {
     /// `outer_devices` are those that the store has had at the checkpoint.
     pub fn new(saved: &'a [SavedMounts], store: &'a Store, outer_devices: &BTreeSet<u64>) -> io::Result<Self> {
@@ -79,8 +85,7 @@ impl<'a> Remounting<'a> {
         while let Some((old_parent, new_parent)) = parents.pop() {
             let mut candidates = present.remove(&new_parent).unwrap_or_default();
             for old in saved.remove(&old_parent).unwrap_or_default() {
-                let is_same = |new: &&Mount| new.device == old.device && new.root == old.root && new.path == old.path;
-                if let Some(position) = candidates.iter().position(is_same) {
+                if let Some(position) = candidates.iter().position(|new| can_stay(old, new)) {
                     let new = candidates.remove(position);
                     parents.push((Some(old.id), Some(new.id)));
                     comparison.pairs.push((old, new.clone()));
