@@ -6,7 +6,7 @@
 use super::{error, map::MappedFile};
 use crate::{
     Change, FILE_BYTES_MAX, Moment, Report, Subject,
-    kernel::{FileId, Inode, Kernel, Question, Reply, Stop},
+    kernel::{FileId, Inode, Kernel, Question, Reply, Stop, journal},
     linux::Tid,
     net::HostId,
 };
@@ -68,6 +68,7 @@ impl Disks {
 
 impl Kernel {
     pub(super) fn add_watch(&mut self, device: u64, watch: FileId) {
+        journal::note_watch(device);
         self.disks.0.insert(device, Disk { watch, ..Disk::default() });
     }
 

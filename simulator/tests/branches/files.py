@@ -220,6 +220,25 @@ def volume_without_disk() -> None:
     mounts(leaves_volume=True)
 
 
+def nodes_with_own_folders() -> None:
+    """The namespace in which a folder was mounted ends, and Linux gives its number to the next one."""
+    enter_sandbox()
+    harness = os.open("/proc/self/ns/mnt", os.O_RDONLY)
+    nodes = []
+    for number in range(4):
+        assert libc.setns(harness, NEW_MOUNTS) == 0 and libc.unshare(NEW_MOUNTS) == 0
+        mount("", "/", SLAVE | RECURSIVE)
+        mount("tmpfs", "/dev/shm")
+        write(f"/dev/shm/{number}")
+        assert libc.unshare(NEW_MOUNTS) == 0
+        nodes.append(os.open("/proc/self/ns/mnt", os.O_RDONLY))
+    rest()
+    for node in nodes:
+        assert libc.setns(node, NEW_MOUNTS) == 0
+        write("/dev/shm/new")
+        show("/dev/shm")
+
+
 def in_box() -> None:
     """Runs outside of the simulation, and starts it in a folder with an overlay."""
     mount("tmpfs", "/dev/shm")

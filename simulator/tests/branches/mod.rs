@@ -53,7 +53,7 @@ macro_rules! programs {
 
 programs!(processes: threads signals children sessions subreaper memory segments);
 programs!(descriptors: numbers pipes unix_sockets network epoll locks);
-programs!(files: names contents unnamed mounts volume_without_disk);
+programs!(files: names contents unnamed mounts volume_without_disk nodes_with_own_folders);
 
 #[test]
 fn files_that_cannot_be_restored_are_named() {

@@ -48,6 +48,14 @@ pub fn note_shared_map(inode: Inode) {
     });
 }
 
+pub fn note_watch(device: u64) {
+    note(|journal| {
+        if let Some(system) = journal.systems.get(&device) {
+            system.is_disk.set(true);
+        }
+    });
+}
+
 /// Notes a new tmpfs. Later, its root may have no path.
 pub fn note_mount(tid: Tid, device: u64) {
     note(|journal| {
@@ -74,7 +82,7 @@ impl Journal {
         let new = Tmpfs::new(&self.store, &namespace, mount)?;
         // Otherwise a run would keep the disk from before each power failure in memory.
         let is_mounted = |device| mounts.iter().any(|mount| mount.device == device);
-        self.systems.retain(|device, old| old.origin != new.origin || is_mounted(*device));
+        self.systems.retain(|device, old| !old.is_disk.get() || old.path != new.path || is_mounted(*device));
         self.systems.insert(device, Rc::new(new));
         Ok(())
     }

@@ -11,14 +11,12 @@ use nix::{
 use std::{
     fs::File,
     io::{self, Read, Seek},
-    os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
 };
 
 pub const OWN_NAMESPACE: &str = "/proc/self/ns/mnt";
 
 pub struct Namespace {
-    pub number: u64,
     file: File,
     root: File,
     mountinfo: File,
@@ -44,7 +42,7 @@ impl Namespace {
         leave(|| {
             setns(&file, CloneFlags::CLONE_NEWNS)?;
             let mountinfo = openat(process, "mountinfo", OFlag::O_CLOEXEC, Mode::empty())?.into();
-            Ok(Namespace { number: file.metadata()?.ino(), file, root: locate(Path::new("/"))?, mountinfo })
+            Ok(Namespace { file, root: locate(Path::new("/"))?, mountinfo })
         })
     }
 

@@ -71,7 +71,7 @@ impl Overlay {
         Some(Overlay {
             device: mount.device,
             upper_root: Inode::from(&status),
-            upper: locate(&below(&system.mount.root, upper.strip_prefix(&system.origin.1).ok()?)).ok()?,
+            upper: locate(&below(&system.mount.root, upper.strip_prefix(&system.path).ok()?)).ok()?,
             lower: locate(&path("lowerdir")?).ok()?,
             mount: store.add(namespace, mount).ok()?,
         })

@@ -22,7 +22,7 @@ use nix::{
 };
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::{
-    cell::RefCell,
+    cell::{Cell, RefCell},
     collections::BTreeMap,
     fs::{self, Metadata},
     io,
@@ -34,8 +34,10 @@ use std::{
 pub struct Tmpfs {
     pub device: u64,
     pub mount: StoredMount,
-    /// The namespace and the path of its first mount.
-    pub origin: (u64, PathBuf),
+    /// The path of its first mount.
+    pub path: PathBuf,
+    /// Whether it has had a watcher.
+    pub is_disk: Cell<bool>,
     /// The real numbers of the files and folders that are neither saved nor restored.
     pub ignored: FxHashSet<u64>,
     /// By their real numbers.
@@ -70,7 +72,8 @@ impl Tmpfs {
         Ok(Tmpfs {
             device: mount.device,
             mount: store.add(namespace, mount)?,
-            origin: (namespace.number, mount.path.clone()),
+            path: mount.path.clone(),
+            is_disk: Cell::new(false),
             ignored: FxHashSet::default(),
             known: RefCell::default(),
         })
