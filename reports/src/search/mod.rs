@@ -76,7 +76,9 @@ fn evidence(finding: &Finding) -> String {
 
 /// Names the findings for whose shrinking the search had no time.
 fn unshrunk(state: &State) -> Option<String> {
-    let findings = state.findings.iter().filter(|it| !it.is_accepted && !it.is_shrunk && it.faults > 1);
+    // `is_shrunk` covers only the nemeses, and the replays follow the last candidate.
+    let is_finished = |finding: &Finding| finding.is_shrunk && finding.replays.is_some();
+    let findings = state.findings.iter().filter(|it| !it.is_accepted && !is_finished(it) && it.faults > 1);
     let numbers = Vec::from_iter(findings.map(|finding| finding.number.to_string()));
     let noun = if numbers.len() == 1 { "finding" } else { "findings" };
     (!numbers.is_empty()).then(|| format!("{noun} {}; `shrink` finds the faults that a run needs", listed(&numbers)))

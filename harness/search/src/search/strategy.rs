@@ -252,7 +252,9 @@ impl Strategy for Search<'_> {
         if task.is_drawn() && outcome.is_interrupted() && !self.is_ended() && !self.budget.left().is_zero() {
             self.state.gaps.add(Gap::CutShort, 1);
         }
+        let comparing = Instant::now();
         let outcome = &self.excused_unless(task.needs_fault(outcome), proposal, outcome)?;
+        self.budget.triage += comparing.elapsed().div_f64(self.jobs().max(1.0));
         // The end of a trial deletes its history.
         self.calibration.measured = self.state.profile.is_none().then(|| Measured::of(proposal, outcome, took));
         let end = self.end_trial(task, proposal, outcome, cost)?;

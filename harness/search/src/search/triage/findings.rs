@@ -162,6 +162,7 @@ impl Search<'_> {
 
     /// Returns the next trial of a finding, if one fits into the rest of the share.
     pub(in crate::search) fn next_attempt(&mut self) -> Option<(u32, Attempt, Proposal)> {
+        self.finish_replayed();
         let left = self.share_left();
         let open = self.state.findings.iter().filter(|finding| !finding.is_accepted);
         let attempts = open.filter_map(|finding| {
@@ -169,28 +170,41 @@ impl Search<'_> {
             // The replays need their time after the last candidate.
             let has_time = |it: &Attempt| self.cost(&trial(test, &it.round, it.rounds)).mul_f64(LAST_TRIALS) <= left;
             let attempt = reduction.next(false)?;
+            if self.is_replayed(finding) {
+                // The candidate is a branch, and needs a cold replay only if it shows the finding.
+                let trial = trial(test, &attempt.round, attempt.rounds);
+                let branch = self.checkpoint.costs.of(&trial.test, &trial.faults, Some(0)).wall;
+                return (branch + self.cost(&trial) <= left).then_some((finding.number, attempt, trial));
+            }
             let attempt = if has_time(&attempt) { attempt } else { reduction.next(true)? };
             let mut trial = trial(test, &attempt.round, attempt.rounds);
             // With the same seed, a simulation stays the same up to the first fault that it lacks.
             if !reduction.is_exact {
                 trial.test.seed = self.next_seed();
             }
-            let is_free = attempt.is_replay && self.is_replayed(finding);
-            (is_free || self.cost(&trial) <= left).then_some((finding.number, attempt, trial, is_free))
+            (self.cost(&trial) <= left).then_some((finding.number, attempt, trial))
         });
-        let (number, attempt, mut trial, is_free) =
+        let (number, attempt, mut trial) =
             attempts.min_by_key(|(number, ..)| self.triage.shrinking[number].reduction.begun())?;
         self.triage.shrinking.get_mut(&number)?.reduction.begin(&attempt);
-        if is_free {
-            let reduction = &mut self.triage.shrinking.get_mut(&number)?.reduction;
-            reduction.end(attempt, true);
-            let finding = self.state.finding(number);
-            finding.replays = Some(reduction.replays);
-            finding.is_shrunk = reduction.is_shrunk();
-            return self.next_attempt();
-        }
         self.reuse_start(&mut trial.test);
         Some((number, attempt, trial))
+    }
+
+    /// Ends the shrinking of the findings that lack only a replay which they have had already.
+    fn finish_replayed(&mut self) {
+        let replayed = self.state.findings.iter().filter(|finding| self.is_replayed(finding));
+        for number in Vec::from_iter(replayed.map(|finding| finding.number)) {
+            if let Some(Shrinking { reduction, .. }) = self.triage.shrinking.get_mut(&number)
+                && let Some(replay) = reduction.next(false).filter(|attempt| attempt.is_replay)
+            {
+                reduction.begin(&replay);
+                reduction.end(replay, true);
+                let finding = self.state.finding(number);
+                finding.replays = Some(reduction.replays);
+                finding.is_shrunk = reduction.is_shrunk();
+            }
+        }
     }
 
     /// Returns whether the cold replay of a branch stands for the last replay of a finding. With a number of trials, the
