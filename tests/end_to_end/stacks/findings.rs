@@ -13,7 +13,7 @@ exec httpd -f
 fn a_template_in_an_image_fails_and_replays_with_its_own_image_or_its_packed_files() {
     let stack = Stack::new();
     stack.write("project/compose.yaml", "services: { app: { image: app, volumes: [/data, ./text:/text] } }");
-    stack.write("project/text/message", "the sum is wrong");
+    stack.write("project/text/old/message", "the sum is wrong");
     stack.write("files/bin/server", SERVER);
     let command = |name: &str, line: &str| {
         stack.write(&format!("files/opt/antithesis/test/v1/{name}"), &format!("#!/bin/sh\n{line}\n"));
@@ -21,7 +21,7 @@ fn a_template_in_an_image_fails_and_replays_with_its_own_image_or_its_packed_fil
     command("good/serial_driver_work", "true");
     command("good/finaly_check", "false");
     command("good/helper_sum", "false");
-    command("bad/serial_driver_work", "cat /text/message; exit 1");
+    command("bad/serial_driver_work", "mv /text/old /text/new; cat /text/new/message; exit 1");
     let config = Config { command: words("server"), ..Config::default() };
     let digest = stack.build("app", &config);
     let options = "--deterministic --nemesis none --time-limit 1s";
@@ -37,7 +37,7 @@ fn a_template_in_an_image_fails_and_replays_with_its_own_image_or_its_packed_fil
     stack.build("app", &config);
     assert!(replay("--pack", 0).contains("with the images of the run"));
     replay("--system compose.yaml", 0);
-    for file in ["compose.yaml", "text/message"] {
+    for file in ["compose.yaml", "text/old/message"] {
         stack.write(&format!("checkout/{file}"), &stack.read(&format!("project/{file}")));
     }
     replay("--system ../checkout/compose.yaml", 0);
