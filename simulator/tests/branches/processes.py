@@ -1,6 +1,7 @@
 """Programs with threads, signals, children and shared memory."""
 
 import ctypes
+import faulthandler
 import mmap
 import os
 import signal
@@ -52,7 +53,10 @@ def signals():
         libc.timer_create(1, None, ctypes.byref(timer))
     libc.timer_delete(timers[0])
     signal.alarm(2)
+    faulthandler.enable()
     rest()
+    stack = (ctypes.c_long * 3)()
+    print(libc.sigaltstack(None, stack), stack[:])
     while info := signal.sigtimedwait(waiting, 0):
         print(info.si_signo, info.si_code, info.si_pid, info.si_status)
     libc.timer_create(1, None, ctypes.byref(timers[2]))

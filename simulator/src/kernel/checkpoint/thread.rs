@@ -111,9 +111,8 @@ impl SavedThread {
         if self.robust_list != 0 {
             thread.call(SYS_set_robust_list, registers![self.robust_list, ROBUST_HEAD_BYTES])?;
         }
-        // The fork has kept the stack of the first thread.
         let [start, flags, size] = self.signal_stack;
-        if size != 0 && self.tid != first.tid {
+        if size != 0 {
             thread.call(SYS_sigaltstack, &[thread.lend([start, flags & !(SS_ONSTACK as u64), size])?])?;
         }
         // Only a thread itself may queue a signal with the details of the kernel.
