@@ -70,6 +70,13 @@ pub struct Branched {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Unsupported(pub String);
 
+impl Unsupported {
+    /// The only reason that a greater [`Branch::bytes_max`] removes.
+    pub fn no_room() -> Unsupported {
+        Unsupported("the checkpoints would exceed their limit of memory".to_owned())
+    }
+}
+
 impl fmt::Display for Unsupported {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str(&self.0)

@@ -68,6 +68,7 @@ pub fn run(options: &BranchesOptions, format: Format) -> Result<Exit, Failure> {
     writable(&planned)?;
     let out = folder(&planned.out, "branches")?;
     let test = planned.with(|base| Test {
+        equipment: nemesis::equipment(&planned),
         notes_events: true,
         pacing: None,
         end_after_faults_ms: None,

@@ -105,12 +105,15 @@ impl Simulations<'_> {
         self.ended.values().any(|replay| replay.start() != Start::Cold)
     }
 
-    /// Confirms the replays with and without the suspected changes.
+    /// Confirms the replays with and without the suspected changes. If there are none, a branch may be the reason.
     fn confirm(&mut self, conclusion: &Conclusion) -> Result<Confirmation, Failure> {
         if self.has_branches() && !self.original.checkpoints.are_on() {
             return Ok(Confirmation::Differs);
         }
-        let Conclusion::Suspect(suspect) = conclusion else { return Ok(Confirmation::Exact) };
+        let Conclusion::Suspect(suspect) = conclusion else {
+            let branch = self.ended.values_mut().find(|replay| matches!(replay.start(), Start::Branch { .. }));
+            return branch.map_or(Ok(Confirmation::Exact), |branch| self.original.confirm(branch));
+        };
         for lost in [BTreeSet::new(), suspect.changes.clone()] {
             let Some(replay) = self.ended.get_mut(&Keeping { time: suspect.time, lost, seed: None }) else { continue };
             let confirmation = self.original.confirm(replay)?;

@@ -93,7 +93,9 @@ impl Original {
         check_interruption()?;
         if let Some(replay) = &replay {
             replay.outcome.judged()?;
-            if let Some(reason) = replay.record.as_ref().and_then(|record| record.no_checkpoint.as_ref()) {
+            if let Some(reason) = replay.record.as_ref().and_then(|record| record.no_checkpoint.as_ref())
+                && self.checkpoints.are_on()
+            {
                 self.tell(&format!("no checkpoint: {reason}"));
             }
         }

@@ -157,7 +157,7 @@ impl Tree {
             return Err(Unsupported(format!("the run cannot be repeated exactly: {reason}")));
         }
         if self.bytes() + checkpoint.bytes() > bytes_max {
-            return Err(Unsupported("the checkpoints would exceed their limit of memory".to_owned()));
+            return Err(Unsupported::no_room());
         }
         self.saved_count += 1;
         let saved = Saved {

@@ -27,7 +27,7 @@ pub struct Pool {
     trees: BTreeMap<TreeId, TreeState>,
     /// The number of tests so far.
     now: u64,
-    /// The size of the largest checkpoint so far.
+    /// The size of the largest checkpoint so far, or the room that was too small for one.
     checkpoint_bytes: Option<u64>,
     /// The starts that got no checkpoint with a part of the memory. They get one more try, with all of it.
     need_all_memory: BTreeSet<StartId>,
@@ -118,6 +118,9 @@ impl Pool {
     /// Makes the tree of a test idle, or removes it if it is of no more use.
     pub fn note_run(&mut self, course: &Course, assignment: &Assignment, report: &Report) {
         let Some(tree) = self.trees.get_mut(&assignment.tree) else { return };
+        if report.lacks_room && report.saved.is_empty() && assignment.from.is_some() {
+            self.checkpoint_bytes = self.checkpoint_bytes.max(tree.reserved);
+        }
         tree.note_run(&course.cues, &assignment.save_at, report);
         let is_empty = tree.is_empty();
         self.peak_bytes = self.peak_bytes.max(self.trees.values().map(|tree| tree.bytes).sum());
@@ -130,10 +133,11 @@ impl Pool {
         }
         if !is_empty {
             self.need_all_memory.remove(&course.start);
-        } else if let Some(reason) = &report.unsaved
-            && !self.need_all_memory.insert(course.start)
-        {
-            self.give_up(course.start, reason);
+        } else if let Some(reason) = &report.unsaved {
+            let tries_again = report.lacks_room && self.need_all_memory.insert(course.start);
+            if !tries_again {
+                self.give_up(course.start, reason);
+            }
         }
     }
 

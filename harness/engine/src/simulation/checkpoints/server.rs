@@ -12,7 +12,7 @@ use crate::{
     world::sandbox::Obstacle,
 };
 use serde::{Deserialize, Serialize};
-use simulator::branch::{Branch, Branched, CheckpointId, Saved, Tree};
+use simulator::branch::{Branch, Branched, CheckpointId, Saved, Tree, Unsupported};
 use std::{error::Error, ffi::OsString, fs::File, io, path::Path};
 
 #[derive(Serialize, Deserialize)]
@@ -41,6 +41,8 @@ pub struct Report {
     pub saved: Vec<Saved>,
     /// The reason why a checkpoint was not saved.
     pub unsaved: Option<String>,
+    /// Whether that reason is the limit of memory.
+    pub lacks_room: bool,
     /// The memory of all checkpoints of the tree.
     pub bytes: u64,
     /// The system calls and the virtual time of the whole run.
@@ -85,6 +87,7 @@ fn run_branch(tree: &mut Tree, order: Order, run: &RunDir) -> Result<Report, Box
     let coverage = probes_of(&record, run)?.coverage;
     let Branched { probed, saved, unsaved } =
         tree.run(&Branch { from, cues, files, save_at, bytes_max, processor, coverage, log: call_log(run) })?;
+    let lacks_room = unsaved == Some(Unsupported::no_room());
     record.no_checkpoint = unsaved.map(|reason| reason.0);
     save_outcome(&mut record, &probed, run)
         .and_then(|()| copy_run(&probed.logs, run))
@@ -96,6 +99,7 @@ fn run_branch(tree: &mut Tree, order: Order, run: &RunDir) -> Result<Report, Box
     Ok(Report {
         saved,
         unsaved: record.no_checkpoint,
+        lacks_room,
         bytes: tree.bytes(),
         calls: whole.calls,
         length_ns: whole.length_ns,

@@ -50,6 +50,7 @@ impl Bench {
         for &time in &assignment.save_at {
             if *bytes + BYTES > assignment.bytes_max {
                 report.unsaved = Some("too large".to_owned());
+                report.lacks_room = true;
                 continue;
             }
             *bytes += BYTES;
