@@ -244,6 +244,11 @@ impl Inodes {
         self.is_of_machine(Inode::from(status), status.mode(), (status.ctime(), status.ctime_nsec()))
     }
 
+    /// Returns whether a file was last written before the start, even if it has got another name or mode since.
+    pub(super) fn has_old_content(&self, mode: u32, modified: RealTime) -> bool {
+        mode & S_IFMT == S_IFREG && modified <= self.start
+    }
+
     /// Notes that a program has changed a file on a device, or has opened one for writing.
     pub fn note_write(&self, device: u64) {
         if self.is_of_host(device) || device == self.dev {
@@ -318,15 +323,20 @@ impl Kernel {
 
     fn times_to_show(&mut self, status: &stat) -> Times {
         let now = self.time(Clock::Wall);
+        let modified = status.st_mtime.saturating_mul(SECOND).saturating_add(status.st_mtime_nsec);
         if self.inodes.is_of_machine(Inode::of(status), status.st_mode, (status.st_ctime, status.st_ctime_nsec)) {
             // Python compares the times of installed files with those in their compiled forms.
-            return Times::all(status.st_mtime.saturating_mul(SECOND).saturating_add(status.st_mtime_nsec));
+            return Times::all(modified);
         }
         if status.st_dev == self.inodes.proc {
             return Times::all(now / SECOND * SECOND);
         }
         let inode = Inode::of(status);
         let links = if status.st_mode & S_IFMT == S_IFREG { status.st_nlink } else { 0 };
+        let is_named = links > 0 && !self.inodes.shared.contains(&inode.device);
+        if is_named && self.inodes.has_old_content(status.st_mode, (status.st_mtime, status.st_mtime_nsec)) {
+            self.inodes.times.entry(inode).or_insert(Times { changed: now, ..Times::all(modified) });
+        }
         let present = Unwatched { links, mode: status.st_mode, user: status.st_uid, group: status.st_gid };
         if self.inodes.seen.insert(inode, present).is_some_and(|seen| seen != present) {
             self.times(inode).changed = now;

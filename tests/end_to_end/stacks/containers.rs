@@ -218,14 +218,18 @@ fn any_user_can_rename_the_folders_of_a_large_bind_mount() {
     let stack = with_idle_driver("");
     stack.write("renames.c", RENAMES);
     shell(&format!("cc -static -o {} {}", quote(stack.path("files/bin/renames")), quote(stack.path("renames.c"))));
-    stack.write("files/bin/app", "#!/bin/sh\nrenames\ncd /app\necho $(ls -A)\ngrep . */in/file\nexec httpd -f\n");
+    stack.write(
+        "files/bin/app",
+        "#!/bin/sh\nrenames\ncd /app\necho $(ls -A)\ngrep . */in/file\nstat -c %Y new/large\nexec httpd -f\n",
+    );
     stack.build("app", &Config { command: words("app"), ..Config::default() });
     for name in ["a", "b", "c", "d"] {
         stack.write(&format!("project/big/{name}/in/file"), name);
     }
     stack.write("project/big/c/large", &"x".repeat(40 << 20));
+    shell(&format!("touch -d @1000 {}", quote(stack.path("project/big/c/large"))));
     let expected = "Directory not empty\nInvalid cross-device link\nrenamed\nrenamed\na b d new\n\
-                    a/in/file:a\nb/in/file:d\nd/in/file:b\nnew/in/file:c\n";
+                    a/in/file:a\nb/in/file:d\nd/in/file:b\nnew/in/file:c\n1000\n";
     stack.write("project/compose.yaml", "services: { app: { image: app, user: app, volumes: ['./big:/app'] } }");
     for mode in MODES {
         stack.test(&format!("--commands commands --nemesis none --time-limit 1s {mode}"), 0);

@@ -57,12 +57,11 @@ impl Pipe {
         let capacity = fcntl(file, FcntlArg::F_GETPIPE_SZ).to("read the size of a pipe")?;
         let mut pipe = Pipe { place, capacity, bytes: Vec::new(), ends: Vec::new() };
         let unread = descriptor::unread(file);
+        if unread > 0 && ends.iter().any(|(_, end)| descriptor::flags(&end.file) & O_DIRECT != 0) {
+            return unsupported(*pid, "has packets in a pipe");
+        }
         for &(id, Found { file, .. }) in ends {
-            let flags = descriptor::flags(file);
-            let access = flags & O_ACCMODE;
-            if unread > 0 && flags & O_DIRECT != 0 {
-                return unsupported(*pid, "has packets in a pipe");
-            }
+            let access = descriptor::flags(file) & O_ACCMODE;
             if unread > 0 && access != O_WRONLY {
                 pipe.bytes = descriptor::peek(file, unread).to("read the bytes in a pipe")?;
                 if pipe.bytes.len() < unread {

@@ -107,19 +107,21 @@ pub struct Node {
     device: u64,
     attributes: Attributes,
     pub content: Option<Content>,
-    /// The time that programs see, if this is a file of the machine. The simulator keeps the times of all other files.
+    /// The time that programs see, if the content is from the machine. The simulator keeps the times of all other files.
     pub modified: Option<SystemTime>,
+    pub is_of_machine: bool,
 }
 
 impl Node {
-    pub fn save(path: &Path, status: &Metadata, is_of_machine: bool, chunks: &mut Chunks) -> io::Result<Node> {
+    pub fn save(path: &Path, status: &Metadata, chunks: &mut Chunks) -> io::Result<Node> {
         let mut node = Node {
             access: Access::of(status),
             target: if status.is_symlink() { fs::read_link(path)? } else { PathBuf::new() },
             device: status.rdev(),
             attributes: Attributes::new(),
             content: None,
-            modified: is_of_machine.then(|| status.modified()).transpose()?,
+            modified: None,
+            is_of_machine: false,
         };
         if status.is_file() || status.is_dir() {
             let file = File::open(path)?;

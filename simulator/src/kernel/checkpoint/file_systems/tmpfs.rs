@@ -137,7 +137,14 @@ impl Tmpfs {
         let number = Inode::from(status).number;
         let node = match self.known_node(status, context) {
             Some(node) => node,
-            None => Rc::new(Node::save(path, status, inodes.is_file_of_machine(status), context.chunks)?),
+            None => {
+                let mut node = Node::save(path, status, context.chunks)?;
+                node.is_of_machine = inodes.is_file_of_machine(status);
+                if node.is_of_machine || inodes.has_old_content(status.mode(), (status.mtime(), status.mtime_nsec())) {
+                    node.modified = Some(status.modified()?);
+                }
+                Rc::new(node)
+            }
         };
         self.note_equal(status, &node);
         listing.nodes.insert(number, node);
@@ -172,7 +179,7 @@ impl SavedTmpfs {
                 status = node.access.restore(path)?;
                 system.note_equal(&status, node);
             }
-            if node.modified.is_some() {
+            if node.is_of_machine {
                 mark_unchanged(&status);
             }
             living.insert(status.ino());

@@ -59,7 +59,7 @@ impl Unnamed {
         if status.is_symlink() {
             return Err(refusal(&shown, "is an open symbolic link"));
         }
-        Ok(Unnamed { node: Node::save(&link_to(file), &status, false, chunks)?, origin, temporary_flags: None })
+        Ok(Unnamed { node: Node::save(&link_to(file), &status, chunks)?, origin, temporary_flags: None })
     }
 
     pub fn add_opening(&mut self, file: &File) {
