@@ -70,7 +70,7 @@ fn the_last_layer_is_checked_before_the_first_is_written() {
     assert!(matches!(problem(fixture.unpack(&[&unwritable, huge.as_bytes()])), Problem::TooLarge(Limit::Bytes)));
     let last = marked("a");
     fixture.tag("only", fixture.manifest(&document(&[&unwritable, &last]), &[&unwritable, &last]));
-    fixture.write(&format!("layout/blobs/sha256/{}", crate::Digest::of(&last).hex()), marked("b"));
+    fixture.write(&format!("layout/blobs/sha256/{}", Digest::of(&last).hex()), marked("b"));
     assert!(matches!(problem(fixture.load("layout")), Problem::WrongDigest { .. }));
 }
 

@@ -33,7 +33,6 @@ use crate::{
     world::WorldError,
 };
 use futures_util::FutureExt as _;
-use simulator::guest;
 use std::{
     io,
     panic::AssertUnwindSafe,
@@ -87,7 +86,7 @@ pub async fn run(
         Err(error) => despite(error, &test, &run, &rules),
     };
     if !keeps_data(&test, results.as_ref().ok())
-        && let Err(error) = if guest::is_inside() { run.discard_data() } else { run.delete_data(&test) }
+        && let Err(error) = if test.deterministic { run.discard_data() } else { run.delete_data(&test) }
     {
         watchers.warn(format!("the data of the nodes was not deleted: {error}"));
     }
@@ -177,7 +176,7 @@ async fn begin(
     {
         watchers.warn(format!("the file operations of the nodes were not saved: {error}"));
     }
-    if guest::is_inside() && !keeps_data(test, Some(&results)) {
+    if test.deterministic && !keeps_data(test, Some(&results)) {
         test.all_node_names().iter().filter_map(|node| cluster.disk(node)).for_each(NodeDisk::abandon);
     }
     Ok(Some(results))

@@ -81,6 +81,9 @@ pub(super) trait Kernel: Sync {
 
     fn create_disk(&self, file_system: FileSystem, path: &Path, node: &Namespace) -> io::Result<NodeDisk>;
 
+    /// Returns whether the end of a disk waits until no mount namespace has it, as with FUSE.
+    fn unmount_awaits_users(&self) -> bool;
+
     /// Lets the views that are made from the mount namespace of this thread have a boot ID of their own.
     fn cover_boot_id(&self) -> io::Result<()>;
 

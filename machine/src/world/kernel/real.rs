@@ -116,6 +116,10 @@ impl Kernel for Real {
         NodeDisk::create_with(file_system, path, node.processes())
     }
 
+    fn unmount_awaits_users(&self) -> bool {
+        true
+    }
+
     fn cover_boot_id(&self) -> io::Result<()> {
         show_text(&fs::read_to_string(BOOT_ID)?, Path::new(BOOT_ID))
     }

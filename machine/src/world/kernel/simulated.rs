@@ -102,6 +102,10 @@ impl Kernel for Simulated {
     }
 
     /// The simulator serves this file.
+    fn unmount_awaits_users(&self) -> bool {
+        false
+    }
+
     fn cover_boot_id(&self) -> io::Result<()> {
         Ok(())
     }

@@ -308,8 +308,7 @@ impl NodeNetwork for SwitchedNetwork {
 
 impl Drop for SwitchedNetwork {
     fn drop(&mut self) {
-        // Only FUSE waits for the last user of a disk.
-        if simulator::guest::is_inside() {
+        if !kernel().unmount_awaits_users() {
             return;
         }
         // A command that has not ended yet may keep a view alive, and the disks are unmounted next.
