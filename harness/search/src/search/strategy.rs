@@ -19,7 +19,10 @@ use crate::{
     test::RunSpec,
     words::{count, duration_of, plural},
 };
-use std::time::{Duration, Instant};
+use std::{
+    fs,
+    time::{Duration, Instant},
+};
 
 /// The time between two lines of progress.
 const PROGRESS: Duration = Duration::from_secs(10);
@@ -198,7 +201,15 @@ impl Search<'_> {
     ) -> Result<Option<Task>, Failure> {
         let Running { task, branch, .. } = running;
         if let Some(branch) = branch {
+            let is_counted = branch.is_counted;
             self.end_cold_replay(branch, trial, outcome)?;
+            if is_counted {
+                if self.state.branching.difference.is_none() {
+                    let _absent = fs::remove_dir_all(&trial.test.out);
+                    return Ok(None);
+                }
+                self.state.count_start(&trial.test);
+            }
             return Ok(Some(task));
         }
         if let Task::Repeat { first: Some(first), .. } = &task {
@@ -228,7 +239,11 @@ impl Strategy for Search<'_> {
         if let Some(ColdReplay { trial, task, branch }) = self.next_cold_replay()? {
             return Ok(Some(self.begin(trial, task, Some(branch))));
         }
-        let Some((mut trial, task)) = self.next()? else { return Ok(None) };
+        let Some((mut trial, task)) = self.next()? else {
+            return Ok(self
+                .last_sample()
+                .map(|ColdReplay { trial, task, branch }| self.begin(trial, task, Some(branch))));
+        };
         self.state.count_start(&trial.test);
         self.prepare(&mut trial);
         if !task.may_branch() || !self.may_branch() {

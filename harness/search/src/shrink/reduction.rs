@@ -123,6 +123,11 @@ impl Reduction {
         parts.len() <= 1 || parts.iter().all(|part| self.reducer.is_rejected(part))
     }
 
+    /// Returns whether the finding needs a nemesis if this attempt does not show it.
+    pub(crate) fn lacks_one_nemesis(&self, attempt: &Attempt) -> bool {
+        causes(&attempt.round.faults).len() + 1 == causes(&self.best.round.faults).len()
+    }
+
     /// Returns the number of rounds that the saved test needs, at the lowest rate that fits the replays so far.
     pub fn rounds_to_save(&self) -> u32 {
         let chance = if self.is_exact { 0.0 } else { self.replays.interval().0 }.max(1e-3);

@@ -93,7 +93,7 @@ impl Shrinking {
             bug: self.bug.clone(),
             wanted: self.wanted.clone(),
             shown: Vec::new(),
-            first_miss: None,
+            misses: Vec::new(),
             failures: BTreeMap::new(),
             tell_failure,
             tried: Vec::new(),

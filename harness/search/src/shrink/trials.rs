@@ -3,9 +3,10 @@
 use super::{Batch, Scenario, Step, Symptom, Tempo, Trial, TrialRunner};
 use crate::{
     exit::{Exit, Failure},
+    nemesis::PlannedFault,
     replays::{Confirmation, Replay, Replays, branching},
     series::{Outcome, Proposal},
-    simulation::Variation,
+    simulation::{Start, Variation},
     statistics::Rate,
     test::RunSpec,
     verdict::{Accusation, Evidence},
@@ -21,8 +22,8 @@ pub struct Trials {
     pub wanted: Vec<Symptom>,
     /// For each scenario that may be the result, the last run that showed a symptom.
     pub shown: Vec<(Scenario, Replay)>,
-    /// The first run that showed none.
-    pub first_miss: Option<Replay>,
+    /// The runs with checkpoints that showed none, without their folders.
+    pub misses: Vec<Replay>,
     /// The trials that showed no wanted symptom, by their exit code: how many there were, and the reason of the last one.
     pub failures: BTreeMap<u8, (u64, String)>,
     pub tell_failure: fn(&str),
@@ -83,7 +84,9 @@ impl Trials {
         if trial.shown.is_empty() {
             self.note_failure(&replay.outcome);
             replay.delete_folder();
-            self.first_miss.get_or_insert(replay);
+            if replay.start() != Start::Cold {
+                self.misses.push(replay);
+            }
         } else {
             self.forget(scenario);
             self.shown.push((scenario.clone(), replay));
@@ -99,22 +102,38 @@ impl Trials {
     ) -> Result<Option<(T, Option<Replay>)>, Failure> {
         loop {
             let result = reduce(self)?;
-            let mut witness = match result.as_ref().map(scenario_of) {
-                Some(scenario) => self.shown.drain(..).find(|(known, _)| known == scenario).map(|(_, replay)| replay),
-                None => self.first_miss.take().filter(|_| !self.replays.series.is_interrupted()),
-            };
+            let scenario = result.as_ref().map(scenario_of);
+            let mut witness = self.shown.drain(..).find(|(known, _)| Some(known) == scenario).map(|(_, replay)| replay);
             let mut last = Replays::new(self.replays.series.uninterrupted().map_err(Failure::machine)?);
             match witness.as_mut().map(|witness| last.confirm(witness)) {
-                None | Some(Confirmation::Exact) => return Ok(result.map(|result| (result, witness))),
                 Some(Confirmation::Unfinished) => return Ok(None),
                 Some(Confirmation::Differs) => self.begin_again(),
+                _ if self.has_wrong_miss(scenario, &mut last) => self.begin_again(),
+                _ => return Ok(result.map(|result| (result, witness))),
             }
         }
     }
 
+    /// Confirms, for each fault of the result, the last miss without it. If there is no result, it confirms the first miss.
+    fn has_wrong_miss(&mut self, result: Option<&Scenario>, cold: &mut Replays) -> bool {
+        let last_without = |fault: &PlannedFault| {
+            self.misses.iter().rposition(|miss| miss.proposal.faults.iter().all(|it| it.random != fault.random))
+        };
+        let decisive = result.map_or(vec![0], |scenario| scenario.faults.iter().filter_map(last_without).collect());
+        for position in decisive {
+            if let Some(miss) = self.misses.get_mut(position)
+                && !self.replays.series.is_interrupted()
+                && cold.confirm(miss) == Confirmation::Differs
+            {
+                return true;
+            }
+        }
+        false
+    }
+
     fn begin_again(&mut self) {
         self.shown.clear();
-        self.first_miss = None;
+        self.misses.clear();
         self.failures.clear();
         self.tried.clear();
         self.replays.series.renew_budget();

@@ -39,6 +39,8 @@ pub(super) struct Branches {
     /// Whether the search has chosen simulations only because they can share their starts.
     pub are_needed: bool,
     waiting: VecDeque<ColdReplay>,
+    /// The last trial with checkpoints, as long as none was replayed. It is the sample of a search that ends without one.
+    unchecked: Option<ColdReplay>,
     /// The suspects that an earlier search has left.
     resumed: Vec<Suspect>,
     /// The folders of the suspects that are decided.
@@ -72,6 +74,8 @@ pub(super) struct HeldBranch {
     exit: Exit,
     suspect: Option<u64>,
     pub is_sample: bool,
+    /// Whether the branch was not held back, so that an equal replay adds nothing.
+    pub is_counted: bool,
 }
 
 /// Returns the record of a simulation that has run to its end.
@@ -152,8 +156,22 @@ impl Search<'_> {
         }
         self.branches.branch_cost += cost.cpu;
         let news = self.news(&task, proposal, outcome);
+        let branch = HeldBranch {
+            record: whole_record(outcome),
+            exit: outcome.exit,
+            suspect: None,
+            is_sample: news.is_none(),
+            is_counted: false,
+        };
+        let mut trial = proposal.clone();
+        trial.test.branching = None;
         // After a difference, the branches that were still running do not count either.
         if news.is_none() && self.may_branch() && (outcome.is_interrupted() || !self.takes_sample(start, cost)) {
+            if self.state.branching.confirmed == 0 && branch.record.is_some() {
+                let task = Task::Repeat { is_bearable: task.is_bearable(), first: None };
+                self.branches.unchecked =
+                    Some(ColdReplay { trial, task, branch: HeldBranch { is_counted: true, ..branch } });
+            }
             return Ok(Some(task));
         }
         if let Start::Branch { from_ns, .. } = start {
@@ -165,12 +183,8 @@ impl Search<'_> {
             (Some(News::Failure(summary)), Some(run)) => Some(self.keep_suspect(summary, &task, run)?),
             _ => None,
         };
-        let branch =
-            HeldBranch { record: whole_record(outcome), exit: outcome.exit, suspect, is_sample: news.is_none() };
         let _absent = fs::remove_dir_all(&proposal.test.out);
-        let mut trial = proposal.clone();
-        trial.test.branching = None;
-        self.branches.waiting.push_back(ColdReplay { trial, task, branch });
+        self.branches.waiting.push_back(ColdReplay { trial, task, branch: HeldBranch { suspect, ..branch } });
         Ok(None)
     }
 
@@ -212,6 +226,12 @@ impl Search<'_> {
         }
     }
 
+    /// Returns a sample if the search has no more trials, and has compared no branch yet.
+    pub(super) fn last_sample(&mut self) -> Option<ColdReplay> {
+        let is_due = self.running.is_empty() && !self.is_ended() && self.state.branching.is_unchecked();
+        self.branches.unchecked.take_if(|_| is_due)
+    }
+
     /// Compares a cold replay with its branch.
     pub(super) fn end_cold_replay(
         &mut self,
@@ -223,7 +243,7 @@ impl Search<'_> {
         let mut is_settled = outcome.exit == branch.exit && (cold.is_some() || outcome.exit != Exit::Interrupted);
         let has_ended = cold.is_some();
         if let Some((branched, cold)) = branch.record.zip(cold) {
-            if let Err(sentence) = branched.repeats(&cold, None) {
+            if let Some(sentence) = branched.first_difference(&cold, None) {
                 self.note_difference(sentence, trial, cold)?;
             } else {
                 self.state.branching.confirmed += 1;

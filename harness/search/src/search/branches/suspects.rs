@@ -75,7 +75,13 @@ impl Search<'_> {
         let run = RunDir::new(folder.join(saved::RUN));
         let results: Results = read_json(&run.results()).map_err(Failure::trouble)?;
         let record = Record::read(&run).ok().filter(|it| it.fingerprint.is_some() && !results.obstacles.interrupted);
-        let branch = HeldBranch { record, exit: Exit::of(&results), suspect: Some(suspect.id), is_sample: false };
+        let branch = HeldBranch {
+            record,
+            exit: Exit::of(&results),
+            suspect: Some(suspect.id),
+            is_sample: false,
+            is_counted: false,
+        };
         let mut trial = Proposal::new("trial", (test, round.faults));
         self.state.count_start(&trial.test);
         self.prepare(&mut trial);

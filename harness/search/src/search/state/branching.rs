@@ -113,6 +113,11 @@ impl BranchAccount {
         self.trusted > 0 && self.difference.as_ref().is_some_and(|it| it.cause != Cause::System)
     }
 
+    /// Returns whether branches count as tested although none was compared with a cold run.
+    pub(in crate::search) fn is_unchecked(&self) -> bool {
+        self.trusted > 0 && self.confirmed == 0 && self.difference.is_none()
+    }
+
     /// Returns the reason why the search proves nothing, if its branches give one.
     pub(super) fn obstacle(&self) -> Option<&'static str> {
         if !self.suspects.is_empty() {
@@ -122,7 +127,9 @@ impl BranchAccount {
     }
 
     pub(super) fn remarks(&self) -> impl Iterator<Item = String> {
-        self.difference_remark().into_iter().chain(self.suspects.iter().map(Suspect::remark))
+        let unchecked =
+            self.is_unchecked().then(|| "no trial with checkpoints was compared with a cold run".to_owned());
+        self.difference_remark().or(unchecked).into_iter().chain(self.suspects.iter().map(Suspect::remark))
     }
 
     pub(in crate::search) fn difference_remark(&self) -> Option<String> {

@@ -211,6 +211,19 @@ fn a_violation_that_a_checkpoint_hides_is_found_by_the_sample() {
 }
 
 #[test]
+fn a_search_that_ends_after_its_first_checkpoint_replays_that_trial() {
+    let (_, runs) = Machine::new(correct).search();
+    let trials = 1 + runs.iter().position(|run| run.start == Start::Saving).unwrap() as u64;
+    let stored = Stored::of("", &[]);
+    Machine::new(correct).resume(&stored, trials, |_| false);
+    assert_eq!((stored.ends().1, stored.state().branching.confirmed), ([trials, 0, 0], 1));
+
+    let stored = Stored::of("", &[]);
+    Machine::new(|run| (Made::default(), usize::from(run.start == Start::Saving))).resume(&stored, trials, |_| false);
+    assert_eq!((stored.ends().0, cause(&stored.state())), (4, Some(Cause::Checkpoint)));
+}
+
+#[test]
 fn a_branch_that_breaks_is_run_cold() {
     let system: System = |run| (Made { error: run.is_tenth_branch().then_some(Exit::Trouble), ..Made::default() }, 0);
     assert_eq!(Machine::new(system).search().0.ends(), (0, [TRIALS, 0, 0]));

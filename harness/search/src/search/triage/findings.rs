@@ -186,8 +186,12 @@ impl Search<'_> {
         });
         let (number, attempt, mut trial) =
             attempts.min_by_key(|(number, ..)| self.triage.shrinking[number].reduction.begun())?;
-        self.triage.shrinking.get_mut(&number)?.reduction.begin(&attempt);
-        self.reuse_start(&mut trial.test);
+        let reduction = &mut self.triage.shrinking.get_mut(&number)?.reduction;
+        reduction.begin(&attempt);
+        // A clean branch is not replayed, so it must not decide on the signature.
+        if !reduction.lacks_one_nemesis(&attempt) {
+            self.reuse_start(&mut trial.test);
+        }
         Some((number, attempt, trial))
     }
 
@@ -235,11 +239,12 @@ impl Search<'_> {
         // A candidate can also show that other nemeses are a cause of their own.
         violations.retain(|it| finding.position(it).is_none() || !is_replay && !finding.first().explains(it));
         if is_news {
-            let line = format!(
-                "finding {number} is shrunk to {}",
-                plural(reduction.best.round.faults.len() as u64, "fault", "faults")
-            );
-            self.say(&line);
+            let faults = plural(reduction.best.round.faults.len() as u64, "fault", "faults");
+            let rounds = match reduction.best.rounds {
+                1 => String::new(),
+                rounds => format!(" in each of {rounds} rounds"),
+            };
+            self.say(&format!("finding {number} is shrunk to {faults}{rounds}"));
         }
         self.save_test((number, 0), &shrinking.test, (&reduction.best.round, reduction.rounds_to_save()))?;
         self.triage.shrinking.insert(number, shrinking);
