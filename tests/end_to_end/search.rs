@@ -61,9 +61,9 @@ fn a_seed_fixes_the_trials_and_a_resumed_search_continues_them() {
 #[ignore = "needs a sandbox and Python"]
 fn trials_share_a_costly_start_and_have_the_fingerprints_of_cold_ones() {
     let system =
-        single("if not os.path.exists(DATA + '/log'): [os.stat(DATA) for _ in range(20000)]\nserve(on_disk())");
+        single("if not os.path.exists(DATA + '/log'): [os.stat(DATA) for _ in range(40000)]\nserve(on_disk())");
     let search =
-        format!("search --system system.toml --workload set --nemesis kill,pause --rate 10 {REPEATABLE} --trials 7");
+        format!("search --system system.toml --workload set --nemesis kill,pause --rate 10 {REPEATABLE} --trials 10");
     let said = system.run(&search, 0);
     let branching = &state(system.folder())["branching"];
     if branching["refusal"].is_null() {

@@ -11,7 +11,7 @@ use crate::{
     test::{Equipment, NetworkKind, RunSpec, Test},
     verdict::{Accusation, Evidence, Harm, Identity, Trouble, TroubleKind, has_outcome},
 };
-use std::fs;
+use std::{fs, time::Duration};
 
 /// The numbers of runs that stand for all simulations, and for all real runs.
 const SIMULATIONS: u64 = 3;
@@ -179,7 +179,7 @@ impl Search<'_> {
     fn compare(&mut self, test: &RunSpec, mut suspects: Vec<Accusation>) -> Result<(), Failure> {
         let is_ended = self.is_ended();
         let mut branch = test.clone();
-        self.reuse_start(&mut branch);
+        self.reuse_start(&mut branch, Duration::ZERO);
         let mut cold = test.clone();
         cold.branching = None;
         let test = &cold;

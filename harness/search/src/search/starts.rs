@@ -23,6 +23,8 @@ const LATER_MAX: usize = 8;
 const LATER_OF_TRIAL: u64 = 3;
 /// The CPU time to save a checkpoint of a large system, and to restore it once.
 pub(super) const CHECKPOINT_COST: Duration = Duration::from_millis(400);
+/// The cold replays that checkpoints add until the first finding: a sample, and the confirmation.
+const COLD_REPLAYS: f64 = 2.0;
 /// The factor by which similar loads differ at most.
 const LOAD_FACTOR: f64 = 2.0;
 
@@ -85,7 +87,7 @@ impl Starts {
     /// Lets a trial use checkpoints if that pays. `busy` has the seeds of the running trials: a start runs one at a time.
     pub fn share(&self, trial: &mut Trial, needs: Needs, draw: &Draw<'_>, busy: &[u64]) {
         trial.test.branching = None;
-        if !draw.shares_starts || !can_branch(trial) {
+        if !draw.shares_starts || !can_branch(trial) || !is_worth_replays(trial, draw) {
             return;
         }
         let start_cost = draw.costs.start().cpu;
@@ -136,6 +138,14 @@ impl Starts {
 /// Trials with crash states or paused threads have starts that no other trial has. Faults at the start leave none to share.
 fn can_branch(trial: &Trial) -> bool {
     trial.test.is_cued() && trial.test.walk.is_none() && !trial.test.faults_at_start && !trial.pauses_threads()
+}
+
+/// Returns whether all trials so far would have saved the time of the cold replays, if each had skipped as much as this one.
+/// The first trials find the most, and a checkpoint would only delay their findings.
+fn is_worth_replays(trial: &Trial, draw: &Draw<'_>) -> bool {
+    let cpu_s = |from_ns| draw.costs.of(&trial.test, &trial.faults, from_ns).cpu.as_secs_f64();
+    let skipped = cpu_s(None) - cpu_s(Some(trial.prefix_ns.unwrap_or(0)));
+    skipped * (draw.number + 1) as f64 >= cpu_s(None) * COLD_REPLAYS
 }
 
 /// Disks cost time, and a spare node changes the cluster, so only the trials that need those have them.

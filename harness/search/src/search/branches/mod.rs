@@ -102,9 +102,9 @@ impl Search<'_> {
         self.budget.counts_trials() || self.may_branch() && refused < restored + REFUSALS_MAX
     }
 
-    /// Lets a trial of triage go on from the start of the trial that it repeats, if that pays.
-    pub(super) fn reuse_start(&self, test: &mut RunSpec) {
-        let pays = self.checkpoint.costs.start().cpu >= CHECKPOINT_COST && !test.faults_at_start;
+    /// Lets a trial of triage go on from the start of the trial that it repeats, if that saves more CPU time than `risk`.
+    pub(super) fn reuse_start(&self, test: &mut RunSpec, risk: Duration) {
+        let pays = self.checkpoint.costs.start().cpu >= CHECKPOINT_COST.max(risk) && !test.faults_at_start;
         let is_possible = test.is_cued() && self.may_branch() && self.shares_starts();
         test.branching = (pays && is_possible).then(|| Branching { save_at_ns: vec![0] });
     }

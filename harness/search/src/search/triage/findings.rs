@@ -171,7 +171,7 @@ impl Search<'_> {
             let has_time = |it: &Attempt| self.cost(&trial(test, &it.round, it.rounds)).mul_f64(LAST_TRIALS) <= left;
             let attempt = reduction.next(false)?;
             if self.is_replayed(finding) {
-                // The candidate is a branch, and needs a cold replay only if it shows the finding.
+                // The candidate may be a branch, and then needs a cold replay only if it shows the finding.
                 let trial = trial(test, &attempt.round, attempt.rounds);
                 let branch = self.checkpoint.costs.of(&trial.test, &trial.faults, Some(0)).wall;
                 return (branch + self.cost(&trial) <= left).then_some((finding.number, attempt, trial));
@@ -190,7 +190,9 @@ impl Search<'_> {
         reduction.begin(&attempt);
         // A clean branch is not replayed, so it must not decide on the signature.
         if !reduction.lacks_one_nemesis(&attempt) {
-            self.reuse_start(&mut trial.test);
+            // About every other candidate shows the finding, and then runs a second time.
+            let as_branch = self.checkpoint.costs.of(&trial.test, &trial.faults, Some(0)).cpu;
+            self.reuse_start(&mut trial.test, as_branch);
         }
         Some((number, attempt, trial))
     }
