@@ -2,6 +2,7 @@
 
 use super::server::Request;
 use crate::{
+    lock,
     simulation::{Message, cpu, supervisor},
     store::RunDir,
 };
@@ -10,7 +11,7 @@ use std::{
     io::{self, BufRead, BufReader, Write},
     path::Path,
     process::{Child, Stdio},
-    sync::mpsc,
+    sync::{Mutex, mpsc},
     thread,
 };
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
@@ -19,8 +20,8 @@ use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 pub(super) struct Supervisor {
     child: Child,
     pub messages: UnboundedReceiver<serde_json::Result<Message>>,
-    /// The answers to requests to discard.
-    sizes: mpsc::Receiver<u64>,
+    /// The answers to requests to discard. The mutex only keeps `Simulated` `Sync`, as the library promises.
+    sizes: Mutex<mpsc::Receiver<u64>>,
     /// Whether it has a run, during which it reads no request.
     pub is_busy: bool,
 }
@@ -46,7 +47,12 @@ impl Supervisor {
                 }
             }
         })?;
-        Ok(Supervisor { child: child.recv().map_err(io::Error::other)??, messages, sizes, is_busy: false })
+        Ok(Supervisor {
+            child: child.recv().map_err(io::Error::other)??,
+            messages,
+            sizes: Mutex::new(sizes),
+            is_busy: false,
+        })
     }
 
     pub fn pid(&self) -> u32 {
@@ -56,7 +62,7 @@ impl Supervisor {
     /// Returns the memory of the other checkpoints, or `None` if the tree has ended.
     pub fn discard(&mut self, checkpoint: CheckpointId) -> Option<u64> {
         self.send(&Request::Discard(checkpoint)).ok()?;
-        self.sizes.recv().ok()
+        lock(&self.sizes).recv().ok()
     }
 
     pub fn send(&mut self, request: &Request) -> io::Result<()> {
