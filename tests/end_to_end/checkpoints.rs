@@ -16,10 +16,7 @@ use std::{
     io::{BufRead, BufReader},
     process::{Child, Stdio},
 };
-use whitewater_model::{
-    store::{RunDir, read_json, replace_json},
-    test::RunSpec,
-};
+use whitewater_model::store::{RunDir, read_json};
 
 const DIFFERS: &str = "a run with checkpoints was not the same as without them";
 const BENCH: &str = "bench branches --system system.toml --seed 1 --nemesis kill,power --nemesis-interval 500ms \
@@ -137,9 +134,8 @@ fn failing_in_branches(driver: &str, condition: &str) -> SmallSystem {
     machine("", &[("serial_driver_a", driver), ("eventually_a", &check)])
 }
 
-#[test]
-#[ignore = "needs a sandbox"]
-fn a_branch_that_fails_by_itself_hides_no_needed_fault() {
+/// Returns a system whose check fails after a kill, and a run with a pause and a kill. Unlike a run of `test`, it has cues.
+fn with_cued_run() -> (SmallSystem, &'static str) {
     let driver = "cd $WHITEWATER_NOTES; mkdir busy || touch cut; sleep 0.5; rmdir busy";
     let system = failing_in_branches(driver, "cd $WHITEWATER_NOTES && test ! -e cut").faults(&[
         "nemesis = 'pause', nodes = ['n1'], start = '100ms', duration = '50ms'",
@@ -147,37 +143,30 @@ fn a_branch_that_fails_by_itself_hides_no_needed_fault() {
     ]);
     let options = "--system system.toml --schedule faults.toml --seed 1 --time-limit 2s --concurrency 2";
     assert!(system.run(&format!("bench branches {options} --branches 1"), 255).contains("DIFFERENT"));
-    // Unlike a run of `test`, it has cues.
-    let run = "runs/branches/1/cold";
+    (system, "runs/branches/1/cold")
+}
 
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_branch_that_passes_by_itself_makes_no_fault_needed() {
+    let (system, run) = with_cued_run();
+    // It always fails in a cold run. A branch fails only after the kill, and then has the fingerprint of its cold run.
+    let check = "#!/bin/sh
+        test ! -e $WHITEWATER_NOTES/cut && ! grep -qw 2 /proc/1/task/1/children || { echo it is broken; exit 1; }";
+    let said = system.file("c/eventually_a", check).run(&format!("shrink {run} --jobs 1 --budget 1h"), 1);
+    assert!(said.contains(DIFFERS) && said.contains("still happens with 0 faults"), "{said}");
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_branch_that_fails_by_itself_hides_no_needed_fault() {
+    let (system, run) = with_cued_run();
     let said = system.run(&format!("shrink {run} --jobs 1 --budget 1h"), 1);
     assert!(said.contains(DIFFERS) && said.contains("still happens with 1 fault"), "{said}");
 
     let said = system.run(&format!("explain {run} --budget 1h"), 0);
     let needed: Value = read_json(&RunDir::new(system.folder().join(run)).needed_faults()).unwrap();
     assert!(said.contains(DIFFERS) && needed["enough"] == json!([1]), "{needed}: {said}");
-}
-
-#[test]
-#[ignore = "needs a sandbox"]
-fn a_branch_that_passes_by_itself_makes_no_fault_needed() {
-    let driver = "cd $WHITEWATER_NOTES; mkdir busy || touch cut; sleep 0.5; rmdir busy";
-    // It always fails in a cold run. A branch fails only after the kill, and then has the fingerprint of its cold run.
-    let check =
-        "test ! -e $WHITEWATER_NOTES/cut && ! grep -qw 2 /proc/1/task/1/children || { echo it is broken; exit 1; }";
-    let system = machine("", &[("serial_driver_a", driver), ("eventually_a", check)])
-        .faults(&["nemesis = 'kill', nodes = ['n1'], start = '300ms', duration = '50ms'"]);
-    system.simulate("--schedule faults.toml --seed 1 --time-limit 1s --concurrency 2", 1);
-    // With these settings, the run has cues like a trial of a search.
-    let path = RunDir::new(system.folder().join("runs/latest")).test();
-    let mut test: RunSpec = read_json(&path).unwrap();
-    test.notes_events = true;
-    test.pacing = None;
-    test.end_after_faults_ms = None;
-    replace_json(&path, &test).unwrap();
-
-    let said = system.run("shrink latest --jobs 1 --budget 1h", 1);
-    assert!(said.contains(DIFFERS) && said.contains("still happens with 0 faults"), "{said}");
 }
 
 #[test]
