@@ -248,16 +248,16 @@ def in_box() -> None:
     for path in Path("image").rglob("*"):
         os.utime(path, (5, 5))
     mount("whitewater", "layer")
-    write("layer/upper/old", "layer/work/file", "layer/copy")
+    write("layer/upper/old", "layer/scratch/file", "layer/copy")
     for name in ["layer/upper/old", "layer/copy"]:
         os.utime(name, (7, 7))
-    layers = f"lowerdir={BOX}/image,upperdir={BOX}/layer/upper,workdir={BOX}/layer/work"
-    mount("overlay", "layer/root", 0, "overlay", f"{layers},userxattr,xino=on")
+    layers = f"lowerdir={BOX}/image,upperdir={BOX}/layer/upper,workdir={BOX}/layer/scratch"
+    mount("overlay", "layer/merged", 0, "overlay", f"{layers},userxattr,xino=on")
     os.execvp(sys.argv[2], [word.replace(__file__, f"{BOX}/files.py") for word in sys.argv[2:]])
 
 
 def overlay() -> None:
-    os.chdir(f"{BOX}/layer/root")
+    os.chdir(f"{BOX}/layer/merged")
     write("a/early", "own/file", "deleted")
     os.remove("a/gone")
     files = [os.open(name, os.O_RDWR) for name in ["a/early", "own/file", "deleted", "mapped"]]
@@ -288,7 +288,7 @@ def overlay() -> None:
 
 def contents_in_overlay() -> None:
     """Only here does fallocate(2) reach the real kernel."""
-    os.chdir(f"{BOX}/layer/root/d")
+    os.chdir(f"{BOX}/layer/merged/d")
     contents()
 
 
@@ -312,7 +312,7 @@ def mode_on_machine() -> None:
 
 
 def reserved_and_sparse() -> None:
-    os.posix_fallocate(os.open(f"{BOX}/layer/root/file", os.O_RDWR | os.O_CREAT), 9 * PAGE, PAGE)
+    os.posix_fallocate(os.open(f"{BOX}/layer/merged/file", os.O_RDWR | os.O_CREAT), 9 * PAGE, PAGE)
     rest()
 
 
