@@ -204,7 +204,7 @@ impl Search<'_> {
             let is_counted = branch.is_counted;
             self.end_cold_replay(branch, trial, outcome)?;
             if is_counted {
-                if self.state.branching.difference.is_none() {
+                if self.state.branching.confirmed > 0 {
                     let _absent = fs::remove_dir_all(&trial.test.out);
                     return Ok(None);
                 }
