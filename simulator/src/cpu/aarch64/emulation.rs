@@ -61,7 +61,7 @@ pub fn patches_for(file: &File) -> Vec<Patch> {
     if patches.is_empty() || elf.tests_itself() { Vec::new() } else { patches }
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Emulator {}
 
 impl Emulator {
