@@ -33,6 +33,8 @@ struct Run {
     /// All its inputs besides the cues.
     inputs: String,
     start: Start,
+    /// Whether an earlier run has saved its start.
+    has_checkpoint: bool,
     /// The numbers of runs and of branches before it.
     position: usize,
     branches: usize,
@@ -61,15 +63,16 @@ impl Host for Machine {
     fn run(&self, test: RunSpec, faults: Vec<PlannedFault>, _: watch::Receiver<bool>) -> BoxFuture<'static, Ended> {
         let mut runs = lock(&self.runs);
         let inputs = serde_json::to_string(&Job::before_cues(&test, &faults)).unwrap();
+        let has_checkpoint = runs.iter().any(|run| run.start == Start::Saving && run.inputs == inputs);
         let start = if test.branching.is_none() || !self.has_checkpoints {
             Start::Cold
-        } else if runs.iter().any(|run| run.start == Start::Saving && run.inputs == inputs) {
+        } else if has_checkpoint {
             Start::Branch { from_ns: 0, calls: 150_000 }
         } else {
             Start::Saving
         };
         let branches = runs.iter().filter(|run| run.is_branch()).count();
-        let run = Run { test, inputs, start, position: runs.len(), branches };
+        let run = Run { test, inputs, start, has_checkpoint, position: runs.len(), branches };
         let (made, hash) = (self.system)(&run);
         let (mut results, folder) = made.run(&run.test, &faults);
         results.exit_code = (!made.violations.is_empty()).into();
@@ -126,6 +129,15 @@ fn correct(_: &Run) -> (Made, usize) {
 fn broken(run: &Run) -> (Made, usize) {
     let shows = run.test.branch_seed.is_some() && run.test.nemesis.iter().any(|name| name == "kill");
     if shows { (with(&[LOST]), 1) } else { correct(run) }
+}
+
+fn fails_cold_and_is_cut_short(run: &Run) -> (Made, usize) {
+    if !run.has_checkpoint || run.start != Start::Cold {
+        return correct(run);
+    }
+    let mut made = with(&[LOST]);
+    made.obstacles.interrupted = true;
+    (made, 1)
 }
 
 fn log(stored: &Stored) -> String {
@@ -221,6 +233,10 @@ fn a_search_that_ends_after_its_first_checkpoint_replays_that_trial() {
     let stored = Stored::of("", &[]);
     Machine::new(|run| (Made::default(), usize::from(run.start == Start::Saving))).resume(&stored, trials, |_| false);
     assert_eq!((stored.ends().0, cause(&stored.state())), (4, Some(Cause::Checkpoint)));
+
+    let stored = Stored::of("", &[]);
+    Machine::new(fails_cold_and_is_cut_short).resume(&stored, trials, |_| false);
+    assert_eq!((stored.ends().0, stored.state().findings.len()), (1, 1));
 }
 
 #[test]
