@@ -246,7 +246,7 @@ impl Search<'_> {
                 1 => String::new(),
                 rounds => format!(" in each of {rounds} rounds"),
             };
-            self.say(&format!("finding {number} is shrunk to {faults}{rounds}"));
+            self.say(&format!("finding {number} needs at most {faults}{rounds}"));
         }
         self.save_test((number, 0), &shrinking.test, (&reduction.best.round, reduction.rounds_to_save()))?;
         self.triage.shrinking.insert(number, shrinking);
