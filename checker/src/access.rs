@@ -32,7 +32,14 @@ pub(crate) fn accesses(operation: &Operation) -> Vec<Access<'_>> {
         _ => &operation.input,
     };
     let mut all: Vec<Access<'_>> = if has_steps(operation) {
-        value.as_array().into_iter().flatten().filter_map(step).collect()
+        let mut all = Vec::new();
+        for part in value.as_array().into_iter().flatten() {
+            match step(part) {
+                Some(access) => all.push(access),
+                None => all.extend(selected(part)),
+            }
+        }
+        all
     } else {
         let Some((key, value)) = keyed(value) else { return Vec::new() };
         let access = |kind, value| Access { kind, key, value };
@@ -50,7 +57,29 @@ pub(crate) fn accesses(operation: &Operation) -> Vec<Access<'_>> {
 
 /// Returns whether the value of an operation is a list of steps such as `["r", key, value]`.
 pub(crate) fn has_steps(operation: &Operation) -> bool {
-    step(&operation.input[0]).is_some()
+    step(&operation.input[0]).is_some() || is_on_rows(&operation.input[0])
+}
+
+/// Returns whether a step is a `select`, an `exists` or a `delete`.
+pub(crate) fn is_on_rows(step: &Value) -> bool {
+    matches!(step[0].as_str(), Some("select" | "exists" | "delete"))
+}
+
+/// Returns the keys of the rows that a transaction has removed, or may have removed if its outcome is unknown.
+pub(crate) fn deletions(operation: &Operation) -> impl Iterator<Item = &Value> {
+    let steps = match operation.outcome {
+        Outcome::Ok => operation.output.as_array(),
+        Outcome::Info => operation.input.as_array(),
+        Outcome::Fail => None,
+    };
+    let may_remove = |step: &&Value| step[0] == "delete" && (operation.outcome == Outcome::Info || step[2] == true);
+    steps.map_or(&[][..], Vec::as_slice).iter().filter(may_remove).map(|step| &step[1])
+}
+
+/// Returns a read for each row that a `select` returned.
+pub(crate) fn selected(step: &Value) -> impl Iterator<Item = Access<'_>> {
+    let keys = step[1]["keys"].as_array().into_iter().flatten();
+    keys.filter_map(|key| Some(Access { kind: Kind::Read, key, value: step[2].get(key_text(key))? }))
 }
 
 fn step(step: &Value) -> Option<Access<'_>> {

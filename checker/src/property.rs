@@ -50,11 +50,13 @@ properties! {
     SkippedMessage "Skipped Message" Missed;
     CommittedOffset "Committed Offset" Missed;
     HeldUntilReleased "Held until Released" Missed;
+    StaleRead "stale-read" Missed;
     ImpossibleValue "Impossible Value" Invented;
     UnexpectedElement "Unexpected Element" Invented;
     Echo "Echo" Invented;
     GarbageRead "garbage-read" Invented;
     FutureRead "future-read" Invented;
+    PredicateMismatch "predicate-mismatch" Invented;
     G1a "G1a" Aborted;
     DirtyUpdate "dirty-update" Aborted;
     ExtraTransfer "Extra Transfer" Duplicated;
@@ -62,6 +64,7 @@ properties! {
     DuplicatedMessage "Duplicated Message" Duplicated;
     UniqueIds "Unique Ids" Duplicated;
     DuplicateElements "duplicate-elements" Duplicated;
+    DuplicateDeletion "duplicate-deletion" Duplicated;
     FirstInFirstOut "First In First Out" Reordered;
     OrderOfOffsets "Order of Offsets" Reordered;
     MonotonicWrites "Monotonic Writes" Reordered;
@@ -84,6 +87,10 @@ properties! {
     GSingle "G-single" Unisolated;
     GNonadjacent "G-nonadjacent" Unisolated;
     G2Item "G2-item" Unisolated;
+    GSinglePredicate "G-single-predicate" Unisolated;
+    GNonadjacentPredicate "G-nonadjacent-predicate" Unisolated;
+    G2 "G2" Unisolated;
+    NonMonotonicView "non-monotonic-view" Unisolated;
     FracturedRead "fractured-read" Unisolated;
     NoOrder "no-order" Unisolated;
     UndeliveredChange "Undelivered Change";

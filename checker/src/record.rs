@@ -1,5 +1,6 @@
 //! The record of a run, which the checkers judge.
 
+use crate::access::is_on_rows;
 use crate::history::{Fault, MISMATCH, Operation, Outcome, Processes, trace::TraceEvent};
 use serde_json::Value;
 use std::time::Duration;
@@ -75,7 +76,7 @@ impl Record {
 fn shows_data(operation: &Operation) -> bool {
     const UPDATES: [&str; 9] =
         ["write", "delete", "put", "append", "add", "remove", "enqueue", "increment", "decrement"];
-    let is_read = |step: &Value| step[0] == "r" || step[0] == "read";
+    let is_read = |step: &Value| step[0] == "r" || step[0] == "read" || is_on_rows(step);
     match (operation.outcome, operation.f.as_str()) {
         (Outcome::Ok, "txn") => operation.input.as_array().is_some_and(|steps| steps.iter().any(is_read)),
         (Outcome::Ok, f) => !UPDATES.contains(&f),

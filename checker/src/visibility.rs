@@ -3,7 +3,7 @@
 
 use crate::{
     Record, Remark,
-    access::{Access, Kind, accesses, key_text},
+    access::{Access, Kind, accesses, deletions, key_text},
     history::{Operation, Outcome},
     text::time,
 };
@@ -68,6 +68,10 @@ fn in_keys(record: &Record) -> Option<(Misses<'_>, Misses<'_>)> {
             for Access { key, value, .. } in accesses(write).into_iter().filter(|access| access.kind != Kind::Read) {
                 writes.entry(key).or_default().push(write);
                 writers.entry((key, value)).or_default().push(write);
+            }
+            // An empty read of a deleted row has missed nothing.
+            for key in deletions(write) {
+                writes.remove(key);
             }
         }
         for Access { key, value, .. } in accesses(read).into_iter().filter(|access| access.kind == Kind::Read) {

@@ -3,10 +3,10 @@
 //! A list has to hold every acknowledged element. A register shows only one write, so another one is certainly lost only
 //! if the register is empty, or if the system had to order that write after the one that it shows.
 
-use super::{Durability, End, Shown, Tally, WriteOrder};
+use super::{Durability, End, Shown, Tally, WriteOrder, deletion};
 use crate::{
     Record, Violation, WitnessOperation,
-    access::{Access, Kind, accesses, has_steps, key_text},
+    access::{Access, Kind, accesses, deletions, has_steps, key_text},
     history::{EventIndex, Invocation, Operation, Outcome},
     remark::Survivor,
     sessions::sessions,
@@ -40,9 +40,15 @@ struct Rules<'a> {
 
 pub(super) fn tally(record: &Record, end: End, order: WriteOrder) -> Tally<'_> {
     let (mut keys, mut places, mut tally) = (Vec::new(), FxHashMap::default(), Tally::default());
+    let mut deleters: FxHashMap<&Value, Vec<&Operation>> = FxHashMap::default();
     for operation in &record.operations {
         let all = accesses(operation);
-        tally.commits += u64::from(operation.outcome == Outcome::Ok && all.iter().any(|it| it.kind != Kind::Read));
+        let mut has_written = all.iter().any(|it| it.kind != Kind::Read);
+        for key in deletions(operation) {
+            deleters.entry(key).or_default().push(operation);
+            has_written = true;
+        }
+        tally.commits += u64::from(operation.outcome == Outcome::Ok && has_written);
         for Access { kind, key: name, value } in all {
             let place = *places.entry(name).or_insert(keys.len());
             if place == keys.len() {
@@ -62,8 +68,15 @@ pub(super) fn tally(record: &Record, end: End, order: WriteOrder) -> Tally<'_> {
     }
     let rules = Rules { record, order, sessions: OnceCell::new() };
     for key in keys.iter().filter(|key| key.acknowledged().next().is_some()) {
-        let judge =
-            |read, answer| if key.is_list { key.list(read, answer) } else { key.register(read, answer, &rules) };
+        if deleters.get(key.name).is_some_and(|deleters| key.may_be_written_after(deleters[0])) {
+            tally.limit = Some("rows that may have been created again after their deletion".to_owned());
+            continue;
+        }
+        let judge = |read, answer| match deleters.get(key.name) {
+            Some(deleters) if let Some(shown) = deletion::shown(key.name, deleters, read, answer) => shown,
+            _ if key.is_list => key.list(read, answer),
+            _ => key.register(read, answer, &rules),
+        };
         tally.add(end, (key.text(), key.read_again()), &key.finals, judge);
         if !key.is_list && order != WriteOrder::RealTime {
             tally.limit = Some("writes that a later write has replaced".to_owned());
@@ -79,6 +92,10 @@ impl<'a> Key<'a> {
 
     fn acknowledged(&self) -> impl Iterator<Item = Write<'a>> {
         self.writes.iter().copied().filter(|(writer, _)| writer.outcome == Outcome::Ok)
+    }
+
+    fn may_be_written_after(&self, other: &Operation) -> bool {
+        self.writes.iter().any(|(writer, _)| writer.ret.is_none_or(|ret| other.call < ret))
     }
 
     fn read_again(&self) -> Invocation {
@@ -202,7 +219,7 @@ impl<'a> Rules<'a> {
     }
 }
 
-fn quoted(answer: &Value) -> String {
+pub(super) fn quoted(answer: &Value) -> String {
     match answer.as_array().filter(|elements| elements.len() > QUOTED_MAX) {
         Some(elements) => {
             let last: Vec<String> = elements[elements.len() - QUOTED_MAX..].iter().map(value_text).collect();

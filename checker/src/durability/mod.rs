@@ -7,6 +7,7 @@
 //! node may still catch up, and the checker asks for another read.
 
 mod bank;
+mod deletion;
 mod keys;
 
 use crate::{

@@ -49,9 +49,8 @@ impl Operation {
 
     /// Returns whether the operation is a read, a watch, or a transaction of reads.
     pub fn only_reads(&self) -> bool {
-        self.f == "read"
-            || self.f == "watch"
-            || self.input.as_array().is_some_and(|steps| steps.iter().all(|step| step[0] == "r"))
+        let is_read = |step: &Value| matches!(step[0].as_str(), Some("r" | "select" | "exists"));
+        self.f == "read" || self.f == "watch" || self.input.as_array().is_some_and(|steps| steps.iter().all(is_read))
     }
 }
 

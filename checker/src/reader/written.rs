@@ -426,7 +426,7 @@ static USUAL_FUNCTIONS: [ArcStr; 8] = [
 
 /// Returns whether a value is a list of micro-operations: `[[f key value] …]`.
 pub fn is_transaction(value: &Value) -> bool {
-    const FUNCTIONS: [&str; 6] = ["r", "w", "read", "write", "append", "insert"];
+    const FUNCTIONS: [&str; 9] = ["r", "w", "read", "write", "append", "insert", "select", "exists", "delete"];
     let is_function = |word: &Value| word.as_str().is_some_and(|word| FUNCTIONS.contains(&word));
     let is_part =
         |part: &Value| part.as_array().is_some_and(|words| (2..=3).contains(&words.len()) && is_function(&words[0]));

@@ -8,6 +8,7 @@
 //! before the fault.
 
 use crate::Record;
+use crate::access::{is_on_rows, selected};
 use crate::history::{Effect, Operation, Outcome};
 use rustc_hash::FxHashMap;
 use serde_json::Value;
@@ -70,7 +71,11 @@ fn each_access<'a>(operation: &'a Operation, see: &mut impl FnMut(Access<'a>)) {
         }
         (Value::Array(given), Value::Array(told)) if given.first().is_some_and(Value::is_array) => {
             for (given, told) in given.iter().zip(told) {
-                see(Access { key: &given[1], given: &given[2], told: &told[2] });
+                if is_on_rows(given) {
+                    selected(told).for_each(|row| see(Access { key: row.key, given: &Value::Null, told: row.value }));
+                } else {
+                    see(Access { key: &given[1], given: &given[2], told: &told[2] });
+                }
             }
         }
         (Value::Array(given), told) if given.len() == 2 => {

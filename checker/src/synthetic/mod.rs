@@ -11,6 +11,8 @@ mod transactions;
 pub use crate::deprecated::synthetic::*;
 pub use injection::Injection;
 #[doc(hidden)]
+pub use transactions::transactions_on_rows;
+#[doc(hidden)]
 pub use transactions::{TransactionRecipe, transactions};
 
 use crate::history::MISMATCH;

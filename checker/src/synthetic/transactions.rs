@@ -7,7 +7,10 @@ use crate::{
     seed,
     transactions::{
         KeyType,
-        history::{History, NEVER, Op},
+        history::{
+            History, NEVER, Op,
+            rows::{Answer, Function, RowStep},
+        },
     },
 };
 use rand::{RngExt, rngs::Xoshiro256PlusPlus};
@@ -15,6 +18,12 @@ use serde_json::Value;
 
 /// The maximum number of operations in a transaction.
 const OPERATIONS_MAX: usize = 4;
+
+/// In a history with rows, the share of the reads that are a `select`, and the number of its keys.
+const SELECTS: f64 = 0.3;
+const SELECTED_KEYS: usize = 3;
+/// The share of its steps that are an `exists` or a `delete` of a full row.
+const ON_FULL_ROW: f64 = 0.05;
 
 /// The parameters of a generated history.
 #[derive(Clone, Copy, Debug)]
@@ -48,6 +57,8 @@ enum Part {
     Append(u32, u32),
     /// Reads a list: the key and the number of elements that are returned.
     Read(u32, u32),
+    /// A step on a row, with the number of elements that the row has.
+    Row(RowStep, u32),
 }
 
 /// The state of a client.
@@ -66,6 +77,12 @@ struct Maker {
     lists: Vec<Vec<u32>>,
     /// The keys in use, each with the number of appends that have begun.
     active: Vec<(u32, usize)>,
+    has_rows: bool,
+    /// For each key, the number of acknowledged appends.
+    acknowledged: Vec<usize>,
+    is_deleted: Vec<bool>,
+    /// The latest key all of whose appends are acknowledged.
+    full: Option<u32>,
     planned: Vec<Planned>,
     appended: u64,
     index: u64,
@@ -76,12 +93,25 @@ struct Maker {
 /// # Panics
 /// Does not panic, because every element is appended only once.
 pub fn transactions(recipe: TransactionRecipe) -> History {
+    generate(recipe, false)
+}
+
+/// The same, with predicate reads and deletions.
+pub fn transactions_on_rows(recipe: TransactionRecipe) -> History {
+    generate(recipe, true)
+}
+
+fn generate(recipe: TransactionRecipe, has_rows: bool) -> History {
     let random = seed::rng(recipe.seed, "synthetic transactions");
     let mut maker = Maker {
         random,
         history: History::new(KeyType::ListAppend),
         lists: Vec::new(),
         active: Vec::new(),
+        has_rows,
+        acknowledged: Vec::new(),
+        is_deleted: Vec::new(),
+        full: None,
         planned: Vec::new(),
         appended: 0,
         index: 0,
@@ -91,26 +121,40 @@ pub fn transactions(recipe: TransactionRecipe) -> History {
     maker.run();
     let Maker { mut history, lists, planned, .. } = maker;
     for transaction in planned {
-        let is_known = transaction.outcome == Outcome::Ok;
-        let ops: Vec<Op> = transaction
-            .parts
-            .into_iter()
-            .filter_map(|part| match part {
-                Part::Append(key, version) => Some(Op::Write { key, version }),
-                Part::Read(key, len) => {
-                    is_known.then(|| history.list(key, lists[key as usize][..len as usize].iter().copied()))
-                }
-            })
-            .collect();
-        let Planned { process, outcome, call, ret, .. } = transaction;
-        history.push(process, outcome, (call, ret), &ops).expect("every element is appended once");
+        transaction.add_to(&mut history, &lists);
     }
     history
+}
+
+impl Planned {
+    fn add_to(self, history: &mut History, lists: &[Vec<u32>]) {
+        let (mut ops, mut rows) = (Vec::new(), Vec::new());
+        let mut list = |key: u32, len: u32| history.list(key, lists[key as usize][..len as usize].iter().copied());
+        for part in self.parts {
+            let at = ops.len() as u32;
+            match (part, self.outcome) {
+                (Part::Append(key, version), _) => ops.push(Op::Write { key, version }),
+                (Part::Read(key, len), Outcome::Ok) => ops.push(list(key, len)),
+                (Part::Row(step, len), Outcome::Ok) => {
+                    let answer = if len < step.length { Answer::Absent } else { Answer::Present };
+                    let step = RowStep { answer, at, ..step };
+                    rows.push(step);
+                    ops.extend(step.has_list().then(|| list(step.key, len)));
+                }
+                (Part::Row(step, _), _) if step.function == Function::Delete => rows.push(RowStep { at, ..step }),
+                _ => {}
+            }
+        }
+        history.push(self.process, self.outcome, (self.call, self.ret), &ops).expect("every element is appended once");
+        history.push_rows(&rows);
+    }
 }
 
 impl Maker {
     fn fresh_key(&mut self) -> u32 {
         self.lists.push(Vec::new());
+        self.acknowledged.push(0);
+        self.is_deleted.push(false);
         self.history.key(&Value::from(self.lists.len()))
     }
 
@@ -143,6 +187,7 @@ impl Maker {
                 }
                 Stage::Done(id) => {
                     (self.planned[id].outcome, self.planned[id].ret) = (Outcome::Ok, self.index);
+                    self.acknowledge(id);
                     self.index += 1;
                     Stage::Idle
                 }
@@ -152,10 +197,42 @@ impl Maker {
 
     fn begin(&mut self, process: ProcessId) -> usize {
         let count = self.random.random_range(1..=OPERATIONS_MAX);
-        let parts = (0..count).map(|_| self.part()).collect();
+        let mut parts = Vec::with_capacity(count);
+        for _ in 0..count {
+            self.add_step(&mut parts);
+        }
         self.planned.push(Planned { process, call: self.index, ret: NEVER, outcome: Outcome::Info, parts });
         self.index += 1;
         self.planned.len() - 1
+    }
+
+    fn add_step(&mut self, parts: &mut Vec<Part>) {
+        let step = |function, key| RowStep::new(function, key, Answer::Unknown, 0);
+        if let Some(key) = self.full.filter(|_| self.has_rows && self.random.random_bool(ON_FULL_ROW)) {
+            let function = if self.random.random() { Function::Exists } else { Function::Delete };
+            return parts.push(Part::Row(step(function, key), 0));
+        }
+        match self.part() {
+            Part::Read(first, _) if self.has_rows && self.random.random_bool(SELECTS) => {
+                let length = self.lists[first as usize].len() as u32 + 1;
+                let keys = self.active.iter().map(|&(key, _)| key).skip_while(|&key| key != first);
+                for key in keys.take(SELECTED_KEYS) {
+                    parts
+                        .push(Part::Row(RowStep { length, continues: key != first, ..step(Function::Select, key) }, 0));
+                }
+            }
+            part => parts.push(part),
+        }
+    }
+
+    fn acknowledge(&mut self, id: usize) {
+        for part in &self.planned[id].parts {
+            let Part::Append(key, _) = *part else { continue };
+            self.acknowledged[key as usize] += 1;
+            if self.acknowledged[key as usize] == self.recipe.appends {
+                self.full = Some(key);
+            }
+        }
     }
 
     fn part(&mut self) -> Part {
@@ -176,6 +253,14 @@ impl Maker {
         for part in &mut self.planned[id].parts {
             match part {
                 Part::Append(key, version) => self.lists[*key as usize].push(*version),
+                Part::Row(step, len) => {
+                    let key = step.key as usize;
+                    *len = if self.is_deleted[key] { 0 } else { self.lists[key].len() as u32 };
+                    self.is_deleted[key] |= step.function == Function::Delete;
+                }
+                Part::Read(key, _) if self.is_deleted[*key as usize] => {
+                    *part = Part::Row(RowStep::new(Function::Read, *key, Answer::Unknown, 0), 0);
+                }
                 Part::Read(key, len) => *len = self.lists[*key as usize].len() as u32,
             }
         }

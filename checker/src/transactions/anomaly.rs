@@ -38,6 +38,16 @@ pub enum Anomaly {
     FracturedRead,
     /// The search found that each order of the transactions breaks this model.
     NoOrder(Model),
+    /// A cycle in which a predicate read missed a write that would have changed its answer.
+    Phantom(Class, Order),
+    /// A `select` returned a row that does not fit its predicate.
+    PredicateMismatch,
+    /// Two transactions removed the same row.
+    DuplicateDeletion,
+    /// A step missed a commit that had happened before its transaction began.
+    StaleRead,
+    /// A step missed a commit that had happened before an earlier step of its transaction.
+    NonMonotonicView,
 }
 
 /// The class of a cycle by its dependencies: writes that replace writes (ww), reads of writes (wr), and writes that
@@ -104,6 +114,13 @@ impl Anomaly {
             Anomaly::Cycle(Class::GSingle, order) => (Property::GSingle, order),
             Anomaly::Cycle(Class::GNonadjacent, order) => (Property::GNonadjacent, order),
             Anomaly::Cycle(Class::G2Item, order) => (Property::G2Item, order),
+            Anomaly::Phantom(Class::GSingle, order) => (Property::GSinglePredicate, order),
+            Anomaly::Phantom(Class::GNonadjacent, order) => (Property::GNonadjacentPredicate, order),
+            Anomaly::Phantom(_, order) => (Property::G2, order),
+            Anomaly::PredicateMismatch => (Property::PredicateMismatch, Order::Plain),
+            Anomaly::DuplicateDeletion => (Property::DuplicateDeletion, Order::Plain),
+            Anomaly::StaleRead => (Property::StaleRead, Order::Plain),
+            Anomaly::NonMonotonicView => (Property::NonMonotonicView, Order::Plain),
         };
         format!("{}{}", property.name(), order.suffix())
     }

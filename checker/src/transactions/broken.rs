@@ -75,8 +75,13 @@ pub fn ruling_out(anomaly: Anomaly, inferred: bool) -> &'static [Model] {
         Anomaly::DuplicateElements | Anomaly::ReorderedAppends | Anomaly::Cycle(Class::G0, Order::Plain) => {
             &[ReadUncommitted]
         }
-        // Without predicates, these two models are the same.
-        Anomaly::NoOrder(Serializable) => &[RepeatableRead],
+        Anomaly::PredicateMismatch => &[ReadUncommitted],
+        // Repeatable-read locks the rows that were read, and not the predicates.
+        Anomaly::Phantom(Class::GSingle, Order::Plain) => &[ConsistentView],
+        Anomaly::Phantom(Class::GNonadjacent, Order::Plain) => &[SnapshotIsolation],
+        Anomaly::Phantom(_, Order::Plain) => &[Serializable],
+        Anomaly::Phantom(class, order) => ruling_out(Anomaly::Cycle(class, order), inferred),
+        Anomaly::StaleRead | Anomaly::NonMonotonicView => &[StrongSnapshotIsolation],
         Anomaly::NoOrder(model) => Model::ALL.iter().find(|other| **other == model).map_or(&[], std::slice::from_ref),
         Anomaly::IncompatibleOrder
         | Anomaly::CyclicVersions(Order::Plain)
@@ -85,6 +90,7 @@ pub fn ruling_out(anomaly: Anomaly, inferred: bool) -> &'static [Model] {
         | Anomaly::AbortedRead
         | Anomaly::IntermediateRead
         | Anomaly::DirtyUpdate
+        | Anomaly::DuplicateDeletion
         | Anomaly::Cycle(Class::G1c, Order::Plain)
         // Adya's definition of a history excludes transactions that miss their own last write. Read-uncommitted says
         // nothing about reads.
@@ -191,6 +197,9 @@ mod tests {
             (Cycle(GSingle, Plain), "..xxxxxxxx"),
             (Cycle(GNonadjacent, Plain), "...xxxxxxx"),
             (Cycle(G2Item, Plain), "...x...xxx"),
+            (Phantom(GSingle, Plain), "..x.xxxxxx"),
+            (Phantom(GNonadjacent, Plain), "....xxxxxx"),
+            (Phantom(G2Item, Plain), ".......xxx"),
             (Cycle(G0, Process), ".....xx.xx"),
             (Cycle(G1c, Process), ".....xx.xx"),
             (Cycle(GSingle, Process), ".....xx.xx"),

@@ -4,6 +4,7 @@
 //! a breadth-first search looks for a short one. A cycle is classified by its edges, however it was found.
 
 mod forbidden;
+mod short;
 
 use super::anomaly::{Anomaly, Class, Order};
 use super::components::components;
@@ -45,7 +46,7 @@ impl Cycle {
             () if has(reason::PROCESS) => Order::Process,
             () => Order::Plain,
         };
-        Anomaly::Cycle(class, order)
+        if has(reason::PREDICATE) { Anomaly::Phantom(class, order) } else { Anomaly::Cycle(class, order) }
     }
 }
 
@@ -64,6 +65,8 @@ pub struct Search<'a> {
     /// For each state, the number of the search that set `came`.
     met: Vec<u32>,
     number: u32,
+    /// The reason of the rw edges at which the search for a cycle begins.
+    first_rw: u8,
 }
 
 impl<'a> Search<'a> {
@@ -71,29 +74,42 @@ impl<'a> Search<'a> {
     /// regardless of this limit.
     pub fn new(graph: &'a Graph, steps: u64) -> Search<'a> {
         let states = 2 * graph.nodes();
-        Search { graph, steps, came: vec![(NONE, 0); states], met: vec![0; states], number: 0 }
+        Search { graph, steps, came: vec![(NONE, 0); states], met: vec![0; states], number: 0, first_rw: reason::RW }
     }
 
     fn states(&self, apart: bool) -> std::ops::Range<u32> {
         0..u32::try_from(self.graph.nodes() << u32::from(apart)).unwrap_or(NONE)
     }
 
-    /// Returns cycles of all classes that occur, consisting of dependencies and of the reasons `besides`.
+    /// Returns cycles of all classes that occur, consisting of dependencies and of the reasons `besides`. Without such
+    /// reasons, it leaves predicates to [`Search::phantoms`], so that a phantom hides no cycle that breaks more models.
     pub fn cycles(&mut self, besides: u8) -> Vec<Cycle> {
-        let whole = View::new(self.graph, reason::DATA | besides);
+        self.cycles_of(if besides == 0 { reason::DATA & !reason::PREDICATE } else { reason::DATA | besides })
+    }
+
+    /// Returns cycles of dependencies that contain a predicate read.
+    pub fn phantoms(mut self) -> Vec<Cycle> {
+        self.first_rw = reason::PREDICATE;
+        let mut cycles = self.cycles_of(reason::DATA);
+        cycles.retain(|cycle| matches!(cycle.anomaly(), Anomaly::Phantom(..)));
+        cycles
+    }
+
+    fn cycles_of(&mut self, reasons: u8) -> Vec<Cycle> {
+        let whole = View::new(self.graph, reasons);
         let mut found = Vec::new();
         for component in components(whole, self.states(false)).into_iter().take(COMPONENTS_MAX) {
-            self.classes(&component, besides, &mut found);
+            self.classes(&component, reasons, &mut found);
         }
         found
     }
 
     /// Searches for cycles of all classes in one component.
-    fn classes(&mut self, component: &[u32], besides: u8, found: &mut Vec<Cycle>) {
-        let before = found.len();
+    fn classes(&mut self, component: &[u32], reasons: u8, found: &mut Vec<Cycle>) {
+        let (before, besides) = (found.len(), reasons & !reason::DATA);
         let mut member = vec![0_u32; self.graph.nodes()];
         component.iter().for_each(|&node| member[node as usize] = 1);
-        let all = View { within: Some((&member, 1)), ..View::new(self.graph, reason::DATA | besides) };
+        let all = View { within: Some((&member, 1)), ..View::new(self.graph, reasons) };
         let only = |reasons: u8| View { reasons: reasons | reason::ON | besides, ..all };
         let writes = only(reason::WW);
         let flow = only(reason::WW | reason::WR);
@@ -115,7 +131,7 @@ impl<'a> Search<'a> {
         if found.len() == before {
             // Every node of a component is on a cycle, so one is found here regardless of the budget.
             let steps = std::mem::replace(&mut self.steps, u64::MAX);
-            let cycles = edges(all, component, reason::DATA | besides).find_map(|edge| self.closed(all, edge));
+            let cycles = edges(all, component, reasons).find_map(|edge| self.closed(all, edge));
             found.extend(cycles.into_iter().flatten());
             self.steps = steps;
         }
@@ -139,7 +155,7 @@ impl<'a> Search<'a> {
     /// Returns a short cycle that consists of an rw edge of `whole` and a path back in `view`.
     fn round(&mut self, view: View<'_>, whole: View<'_>, component: &[u32]) -> Option<Cycle> {
         let (mut best, mut tries) = (None, 0);
-        for edge in edges(whole, component, reason::RW) {
+        for edge in edges(whole, component, self.first_rw) {
             if tries == TRIES_MAX || self.steps == 0 {
                 break;
             }
@@ -155,8 +171,13 @@ impl<'a> Search<'a> {
     fn walk(&mut self, apart: View<'_>, states: &[u32]) -> Option<Cycle> {
         let mut best = None;
         let inside = |edge: &(u32, u32, u8)| states.binary_search(&edge.1).is_ok();
-        for edge in edges(apart, states, reason::RW).filter(inside).take(TRIES_MAX) {
-            let several = |cycle: &Cycle| matches!(cycle.anomaly(), Anomaly::Cycle(Class::GNonadjacent, _));
+        for edge in edges(apart, states, self.first_rw).filter(inside).take(TRIES_MAX) {
+            let several = |cycle: &Cycle| {
+                matches!(
+                    cycle.anomaly(),
+                    Anomaly::Cycle(Class::GNonadjacent, _) | Anomaly::Phantom(Class::GNonadjacent, _)
+                )
+            };
             keep_shorter(&mut best, self.closed(apart, edge).into_iter().flatten().filter(several));
         }
         best

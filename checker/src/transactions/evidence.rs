@@ -2,7 +2,7 @@
 
 use super::anomaly::Anomaly;
 use super::findings::Finding;
-use super::history::{History, Op};
+use super::history::History;
 use crate::history::{Operation, Outcome};
 use crate::{Violation, Witness, WitnessEdge, WitnessOperation, WitnessOrder, text::first_few};
 
@@ -27,7 +27,7 @@ pub fn violation(history: &History, finding: &Finding, operations: &[Operation],
         Anomaly::NoOrder(_) => explanation.extend(finding.because.iter().cloned()),
         _ => explanation.extend(told(finding.because.iter().cloned())),
     }
-    if let Anomaly::Cycle(..) | Anomaly::FracturedRead = finding.anomaly {
+    if let Anomaly::Cycle(..) | Anomaly::Phantom(..) | Anomaly::FracturedRead = finding.anomaly {
         explanation.push("So none of them can be the first, and there is no order.".to_owned());
     }
     explanation.push(format!("The whole history {models}."));
@@ -74,23 +74,21 @@ fn who(history: &History, at: usize, id: u32) -> String {
         Outcome::Fail => ", which failed",
         Outcome::Info => ", whose outcome is unknown",
     };
-    let (process, event, text) = (transaction.process, transaction.call, text(history, history.ops(id)));
+    let (process, event, text) = (transaction.process, transaction.call, text(history, id, &|_| true));
     format!("{} is process {process}'s of event {event}{outcome}: {text}.", name(at))
 }
 
 /// Describes the operations of a transaction: `append k1 5, read k2 → [1 2]`.
-fn text(history: &History, ops: &[Op]) -> String {
-    first_few(ops.iter().map(|&op| history.op_text(op)), OPERATIONS_MAX, ", ")
+fn text(history: &History, id: u32, is_shown: &dyn Fn(u32) -> bool) -> String {
+    first_few(history.statement_texts(id, is_shown).into_iter(), OPERATIONS_MAX, ", ")
 }
 
 /// Describes the operations of a transaction on these keys, or all of its operations if there are none on these keys.
 fn text_of(history: &History, id: u32, keys: &[u32]) -> String {
-    let all = history.ops(id);
-    let ops: Vec<Op> = all.iter().copied().filter(|op| keys.contains(&op.key())).collect();
-    match ops.len() {
-        0 => text(history, all),
-        some if some < all.len() => text(history, &ops) + ", …",
-        _ => text(history, &ops),
+    let all = history.steps(id);
+    match all.iter().filter(|&&step| keys.contains(&history.step_key(id, step))).count() {
+        some if 0 < some && some < all.len() => text(history, id, &|key| keys.contains(&key)) + ", …",
+        _ => text(history, id, &|_| true),
     }
 }
 

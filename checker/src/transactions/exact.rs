@@ -4,6 +4,7 @@
 //! Each transaction is a node of [`crate::ordering`]. Under snapshot isolation it is two nodes: it reads at its start,
 //! and writes at its commit. The edges of the graph are the given links.
 
+mod rows;
 mod rules;
 mod words;
 
@@ -13,6 +14,7 @@ use super::graph::{Graph, View, reason};
 use super::history::{History, NEVER};
 use super::{Model, Versions};
 use crate::ordering::{self, Answer, Problem, Steps};
+use rows::RowRules;
 use rules::Keys;
 
 /// The values that a read may return.
@@ -34,6 +36,8 @@ const WITHIN: u8 = 0;
 /// The result of the search.
 pub enum Exact {
     Kept,
+    /// The appends and the lists keep the model, for which the search has no rules about predicates and deletions.
+    KeptWithoutRows,
     Broken(Finding),
     OutOfSteps,
     /// An edge of the proof could not be derived again.
@@ -50,7 +54,8 @@ pub(super) fn demands(model: Model) -> (Reads, u8) {
         Model::SnapshotIsolation => (Reads::Snapshot, reason::DATA),
         Model::StrongSessionSnapshotIsolation => (Reads::Snapshot, SESSIONS),
         Model::StrongSnapshotIsolation => (Reads::Snapshot, SESSIONS | reason::REALTIME),
-        Model::RepeatableRead | Model::Serializable => (Reads::Serial, reason::DATA),
+        Model::RepeatableRead => (Reads::Serial, reason::DATA & !reason::PREDICATE),
+        Model::Serializable => (Reads::Serial, reason::DATA),
         Model::StrongSessionSerializable => (Reads::Serial, SESSIONS),
         Model::StrictSerializable => (Reads::Serial, SESSIONS | reason::REALTIME),
     }
@@ -60,6 +65,7 @@ pub(super) fn demands(model: Model) -> (Reads, u8) {
 /// `has_cycles` tells whether the graph has any cycle.
 pub fn is_needed(versions: &Versions<'_>, model: Model, has_cycles: bool) -> bool {
     match (demands(model).0, versions) {
+        (_, Versions::Lists(lists)) if rows::are_open(lists, model, has_cycles) => true,
         (Reads::Committed, _) => false,
         (_, Versions::Registers(_)) => true,
         // Any order of the graph is a serial execution. Only appends that were not read have an open order.
@@ -85,11 +91,15 @@ pub fn search(
         return Exact::OutOfSteps;
     }
     let (reads, reasons) = demands(model);
-    let keys = match Keys::new(history, versions, reads) {
+    let mut keys = match Keys::new(history, versions, reads) {
         Ok(keys) => keys,
         Err((id, key)) => return Exact::Broken(super::explain::internal(history, Anomaly::Internal, id, key)),
     };
+    if let Some(Versions::Lists(lists)) = versions {
+        keys.rows = RowRules::new(history, lists, model);
+    }
     match ordering::search(&problem(View::new(graph, reasons), &keys), Vec::new(), &keys, &mut steps) {
+        Answer::Found if history.has_rows() && keys.rows.is_none() => Exact::KeptWithoutRows,
         Answer::Found => Exact::Kept,
         Answer::OutOfSteps => Exact::OutOfSteps,
         Answer::Impossible(proof) => {

@@ -77,8 +77,11 @@ pub fn future_read(history: &History, id: u32, version: u32) -> Finding {
 /// Describes a transaction whose reads contradict its own earlier operations.
 pub fn internal(history: &History, anomaly: Anomaly, id: u32, key: u32) -> Finding {
     let name = history.key_text(key);
-    let ops: Vec<String> = history.ops(id).iter().filter(|op| op.key() == key).map(|&op| history.op_text(op)).collect();
+    let ops = history.statement_texts(id, &|other| other == key);
     let rule = match history.kind() {
+        KeyType::ListAppend if history.rows(id).iter().any(|row| row.key == key && !row.has_list()) => {
+            "A step sees the row as the steps before it in its transaction left it, with all earlier elements."
+        }
         KeyType::ListAppend => "A read sees what the reads and appends before it in its transaction make of the list.",
         KeyType::RwRegister => "A read sees what its transaction wrote, or read, last.",
     };

@@ -25,8 +25,10 @@ pub mod reason {
     pub const ON: u8 = 32;
     /// In combination with `WW`: the order of the versions follows from a reader that must see a transaction whole.
     pub const WHOLE: u8 = 64;
+    /// In combination with `RW`: the first read by a predicate, and the write of the second changes what fits it.
+    pub const PREDICATE: u8 = 128;
     /// All dependencies.
-    pub const DATA: u8 = WW | WR | RW | ON;
+    pub const DATA: u8 = WW | WR | RW | ON | PREDICATE;
 }
 
 /// An edge of a graph under construction.

@@ -1,8 +1,11 @@
 //! A compact history of transactions in which keys, versions and transactions are represented by numbers.
 
+pub(crate) mod rows;
+
 use super::key_type::KeyType;
 use crate::history::{Outcome, ProcessId};
 use crate::values::Values;
+use rows::RowStep;
 use rustc_hash::FxHashMap;
 use serde_json::Value;
 
@@ -77,6 +80,7 @@ pub struct Transaction {
     pub ret: u64,
     first: u32,
     end: u32,
+    rows_end: u32,
 }
 
 /// A value that was written to a key, or only read from it.
@@ -97,6 +101,7 @@ pub struct History {
     kind: KeyType,
     transactions: Vec<Transaction>,
     ops: Vec<Op>,
+    rows: Vec<RowStep>,
     elements: Vec<u32>,
     versions: Vec<Version>,
     numbers: FxHashMap<(u32, u32), u32>,
@@ -153,8 +158,8 @@ impl History {
         let number = |count| u32::try_from(count).unwrap_or(NONE);
         let (id, first) = (number(self.transactions.len()), number(self.ops.len()));
         self.ops.extend_from_slice(ops);
-        let end = number(self.ops.len());
-        self.transactions.push(Transaction { process, outcome, call, ret, first, end });
+        let (end, rows_end) = (number(self.ops.len()), number(self.rows.len()));
+        self.transactions.push(Transaction { process, outcome, call, ret, first, end, rows_end });
         for (at, op) in ops.iter().enumerate() {
             let Op::Write { key, version } = *op else { continue };
             let is_again = |later: &Op| !later.is_read() && later.key() == key;
@@ -197,7 +202,7 @@ impl History {
 
     /// Returns the number of micro-operations in all transactions.
     pub fn operations(&self) -> usize {
-        self.ops.len()
+        self.ops.len() + self.rows.iter().filter(|row| !row.has_list()).count()
     }
 
     /// Returns the numbers of all transactions.
@@ -234,6 +239,7 @@ impl History {
     pub fn bytes(&self) -> usize {
         self.transactions.len() * size_of::<Transaction>()
             + self.ops.len() * size_of::<Op>()
+            + self.rows.len() * size_of::<RowStep>()
             + self.elements.len() * size_of::<u32>()
             + self.versions.len() * (size_of::<Version>() + 2 * size_of::<(u32, u32, u32)>())
     }

@@ -34,7 +34,7 @@ impl KeyType {
     /// Returns the names of the micro-operations.
     pub(super) const fn functions(self) -> &'static str {
         match self {
-            KeyType::ListAppend => "append, r",
+            KeyType::ListAppend => "append, r, select, exists, delete",
             KeyType::RwRegister => "w, r",
         }
     }

@@ -17,7 +17,10 @@
 
 mod depend;
 mod fates;
+mod rows;
 mod why;
+
+pub use rows::{Doubt, Meaning};
 
 use super::anomaly::Anomaly;
 use super::explain::finding;
@@ -41,6 +44,9 @@ pub struct Lists<'a> {
     unread: Vec<(u32, u32)>,
     /// Transactions that read a list and appended to it: key, length of the list, transaction.
     updates: Vec<(u32, u32, u32)>,
+    /// The writers of each key. Empty until [`Lists::find_rows`] has run.
+    rows: Vec<rows::Row>,
+    pub(super) doubts: Vec<Doubt>,
 }
 
 /// The longest list of a key that was read.
@@ -67,11 +73,28 @@ impl<'a> Lists<'a> {
             last_readers: Vec::new(),
             unread: Vec::new(),
             updates: Vec::new(),
+            rows: Vec::new(),
+            doubts: Vec::new(),
         };
         lists.find_longest();
         lists.find_orders();
         lists.find_fates();
+        if history.has_rows() {
+            lists.find_rows();
+        }
         lists
+    }
+
+    /// Returns the longest list that was read of a key.
+    pub fn ordered(&self, key: u32) -> &'a [u32] {
+        let Longest { start, len, .. } = self.longest[key as usize];
+        self.history.elements(start, len)
+    }
+
+    /// Returns the elements of the longest list that come before a version.
+    pub fn ordered_before(&self, version: u32) -> &'a [u32] {
+        let ordered = self.ordered(self.history.version_of(version).key);
+        ordered.get(..self.place[version as usize] as usize).unwrap_or(ordered)
     }
 
     /// Returns every list that was read: transaction, key, start and length.

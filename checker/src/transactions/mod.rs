@@ -20,6 +20,7 @@ mod evidence;
 mod exact;
 mod explain;
 mod findings;
+mod fresh;
 #[doc(hidden)]
 pub mod graph;
 pub mod history;
@@ -35,6 +36,8 @@ mod zones;
 
 #[doc(hidden)]
 pub use crate::deprecated::transactions::*;
+#[doc(hidden)]
+pub use fresh::Fresh;
 pub use history::History;
 pub use isolation::Isolation;
 pub use key_type::KeyType;
@@ -58,8 +61,12 @@ use std::collections::BTreeMap;
 /// The name of the checkers in the results.
 const NAME: &str = "transactions";
 
+const REPEATED: &str = "a value is written twice";
+
 /// The maximum number of edges that are examined in order to find short and specific cycles.
 const SEARCH_STEPS_MAX: u64 = 10_000_000;
+/// The same for cycles with predicates. They have steps of their own, because the others may use up theirs.
+const PHANTOM_STEPS_MAX: u64 = 1_000_000;
 
 /// The checker for transactions.
 #[derive(Clone, Copy, Debug, Default)]
@@ -73,6 +80,8 @@ pub struct Transactions {
 pub struct Judgement {
     /// The model that was promised, or `None` if every anomaly is a violation.
     pub(super) promised: Option<Model>,
+    /// The promise that demands more than that model, if there is one.
+    fresh: Option<Fresh>,
     /// The anomalies that are violations.
     pub(super) findings: Findings,
     /// The number of findings of each anomaly that the promised model allows.
@@ -80,7 +89,7 @@ pub struct Judgement {
     pub(super) broken: Broken,
     /// The reason why the history was not judged completely.
     pub(super) undecided: Option<String>,
-    /// Whether the search for an order was needed, and ran out of steps.
+    /// Whether the search for an order was needed, and ran out of steps or has no rule for some answers.
     pub(super) is_incomplete: bool,
     /// The number of cycles whose edges could not be derived again.
     pub(super) contradictions: u64,
@@ -111,11 +120,21 @@ impl Judgement {
         &self.broken
     }
 
+    /// Returns whether a valid verdict leaves some orders unexamined.
+    #[doc(hidden)]
+    pub fn is_incomplete(&self) -> bool {
+        self.is_incomplete
+    }
+
+    fn promise_name(&self) -> Option<&'static str> {
+        self.fresh.map(Fresh::promise_name).or(self.promised.map(Model::name))
+    }
+
     /// Adds the result of the search for an order.
     fn add(&mut self, exact: Exact) {
         match exact {
             Exact::Kept => {}
-            Exact::OutOfSteps => self.is_incomplete = true,
+            Exact::OutOfSteps | Exact::KeptWithoutRows => self.is_incomplete = true,
             Exact::Contradiction => self.contradictions += 1,
             Exact::Broken(finding) => {
                 self.broken.add(finding.anomaly, false);
@@ -246,8 +265,9 @@ fn judge_with_repeats(history: &History, promised: Option<Model>, sessions: &[u6
     order::real_time(history, may_count, &mut edges);
     let graph = edges.graph(history.len());
     let mut judgement = Judgement { promised, edges: graph.edges() as u64, ..Judgement::default() };
-    match exact::allows_repeats(model).then(|| exact::search(history, (&graph, None), model, Steps::of(budget))) {
-        None | Some(Exact::OutOfSteps) => judgement.undecided = Some("a value is written twice".to_owned()),
+    let is_decidable = exact::allows_repeats(model) && !history.has_rows();
+    match is_decidable.then(|| exact::search(history, (&graph, None), model, Steps::of(budget))) {
+        None | Some(Exact::OutOfSteps) => judgement.undecided = Some(REPEATED.to_owned()),
         Some(exact) => judgement.add(exact),
     }
     judgement
@@ -281,9 +301,13 @@ fn circles(
     let levels =
         [(0, Order::Plain), (reason::PROCESS, Order::Process), (reason::PROCESS | reason::REALTIME, Order::RealTime)];
     for (besides, order) in levels {
-        for cycle in search.cycles(besides) {
+        let mut of_level = search.cycles(besides);
+        if order == Order::Plain && history.has_rows() {
+            of_level.extend(Search::new(graph, budget.steps.min(PHANTOM_STEPS_MAX)).phantoms());
+        }
+        for cycle in of_level {
             let anomaly = cycle.anomaly();
-            let is_of_level = matches!(anomaly, Anomaly::Cycle(_, of) if of == order);
+            let is_of_level = matches!(anomaly, Anomaly::Cycle(_, of) | Anomaly::Phantom(_, of) if of == order);
             if is_of_level && (broken.add(anomaly, history.kind() == KeyType::RwRegister) || order == Order::Plain) {
                 cycles.push(cycle);
             }

@@ -1,7 +1,7 @@
 //! Consistency models, and which of them a history may still satisfy.
 //!
 //! The relations between the models follow Adya's thesis, Cerone and Gotsman (PODC 2016) for snapshot isolation, and
-//! Daudjee and Salem (VLDB 2006) for sessions. Predicates are not supported here.
+//! Daudjee and Salem (VLDB 2006) for sessions.
 
 #[doc(hidden)]
 pub use super::broken::Broken;

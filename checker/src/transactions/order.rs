@@ -21,6 +21,11 @@ pub fn processes(history: &History, sessions: &[u64], is_there: impl Fn(u32) -> 
 /// next one, and the hub leads to the transactions that begin there. Completions without an invocation between them
 /// share a hub.
 pub fn real_time(history: &History, is_there: impl Fn(u32) -> bool, edges: &mut Edges) {
+    real_time_to(history, is_there, |id| id, edges);
+}
+
+/// As [`real_time`], for a graph in which the `start` of a transaction is a node of its own.
+pub fn real_time_to(history: &History, is_there: impl Fn(u32) -> bool, start: impl Fn(u32) -> u32, edges: &mut Edges) {
     let there = || history.ids().filter(|&id| is_there(id));
     let mut ends: Vec<(u64, u32)> =
         there().map(|id| (history.transaction(id).ret, id)).filter(|(ret, _)| *ret != NEVER).collect();
@@ -43,7 +48,7 @@ pub fn real_time(history: &History, is_there: impl Fn(u32) -> bool, edges: &mut 
             (hub, is_used) = (Some(now), false);
         }
         if let Some(hub) = hub {
-            edges.add(hub, id, reason::ON);
+            edges.add(hub, start(id), reason::ON);
             is_used = true;
         }
     }

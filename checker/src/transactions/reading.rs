@@ -1,14 +1,18 @@
 //! Converts operations to transactions. The format is that of `history.jsonl` and of Elle's histories: lists of
-//! `["append", k, v]`, `["w", k, v]` and `["r", k, seen]`.
+//! `["append", k, v]`, `["w", k, v]` and `["r", k, seen]`. Lists also have the steps of [`rows`].
+
+mod rows;
 
 use super::history::{History, INITIAL, NEVER, Op};
 use super::key_type::KeyType;
 use crate::history::{Operation, Outcome};
 use crate::{
     Violation,
+    access::is_on_rows,
     impossible::impossible_value,
     values::{as_list, value_text},
 };
+use rows::RowReader;
 use serde_json::Value;
 
 /// Converts all operations.
@@ -34,17 +38,22 @@ pub(super) fn repeat(history: &History, operations: &[Operation]) -> Option<Stri
 /// As [`read`], but a value may be written more than once.
 pub(super) fn read_with_repeats(kind: KeyType, operations: &[Operation]) -> Result<History, String> {
     let mut history = History::new(kind);
-    let mut ops = Vec::new();
+    let (mut ops, mut rows) = (Vec::new(), RowReader::new(operations));
     for operation in operations {
         let refuse = |reason: String| format!("event {}: `{}` {reason}", operation.call, operation.f);
         let parts = parts(operation).map_err(refuse)?;
         ops.clear();
+        rows.steps.clear();
         for part in parts {
+            if kind == KeyType::ListAppend && rows.read(&mut history, operation, part, &mut ops).map_err(refuse)? {
+                continue;
+            }
             ops.extend(micro_operation(&mut history, kind, part, operation.outcome).map_err(refuse)?);
         }
         let places = (operation.call, operation.ret.unwrap_or(NEVER));
         // The history remembers the error, which is a repeated value.
         let _ = history.push(operation.process, operation.outcome, places, &ops);
+        history.push_rows(&rows.steps);
     }
     Ok(history)
 }
@@ -54,7 +63,8 @@ pub(super) fn read_with_repeats(kind: KeyType, operations: &[Operation]) -> Resu
 pub fn non_lists(operations: &[Operation]) -> Vec<Violation> {
     let mut violations = Vec::new();
     for operation in operations {
-        let is_of_lists = |parts: &&[Value]| parts.iter().all(|part| is_read(part) || part[0] == "append");
+        let is_of_lists =
+            |parts: &&[Value]| parts.iter().all(|part| is_read(part) || is_on_rows(part) || part[0] == "append");
         let Some(parts) = parts(operation).ok().filter(is_of_lists) else { return Vec::new() };
         for part in parts.iter().filter(|part| operation.outcome == Outcome::Ok && is_read(part)) {
             if as_list(&part[2]).is_none() {
@@ -76,7 +86,8 @@ fn parts(operation: &Operation) -> Result<&[Value], String> {
     }
     let answered = operation.output.as_array().map_or(&[][..], Vec::as_slice);
     let fits = |(called, answered): (&Value, &Value)| {
-        called[0] == answered[0] && called[1] == answered[1] && (is_read(called) || called[2] == answered[2])
+        let has_answer = is_read(called) || is_on_rows(called);
+        called[0] == answered[0] && called[1] == answered[1] && (has_answer || called[2] == answered[2])
     };
     match called.len() == answered.len() && called.iter().zip(answered).all(fits) {
         true => Ok(answered),
@@ -86,6 +97,13 @@ fn parts(operation: &Operation) -> Result<&[Value], String> {
 
 fn is_read(part: &Value) -> bool {
     matches!(part[0].as_str(), Some("r" | "read"))
+}
+
+/// Converts the list that was read of a key, which is given with its number.
+fn list(history: &mut History, (key, number): (&Value, u32), value: &Value) -> Result<Op, String> {
+    let elements = as_list(value).ok_or_else(|| format!("reads from {key} what is not a list: {value}"))?;
+    let versions: Vec<u32> = elements.iter().map(|element| history.version(number, element)).collect();
+    Ok(history.list(number, versions))
 }
 
 /// Converts a micro-operation. Returns `None` for a read whose answer is unknown.
@@ -106,11 +124,7 @@ fn micro_operation(history: &mut History, kind: KeyType, part: &Value, outcome: 
             let version = if value.is_null() { INITIAL } else { history.version(number, value) };
             Ok(Some(Op::Value { key: number, version }))
         }
-        ("r" | "read", KeyType::ListAppend) => {
-            let elements = as_list(value).ok_or_else(|| format!("reads from {key} what is not a list: {value}"))?;
-            let versions: Vec<u32> = elements.iter().map(|element| history.version(number, element)).collect();
-            Ok(Some(history.list(number, versions)))
-        }
+        ("r" | "read", KeyType::ListAppend) => list(history, (key, number), value).map(Some),
         (f, _) => {
             Err(format!("has the micro-operation `{f}`, which is none of {} ({})", kind.name(), kind.functions()))
         }

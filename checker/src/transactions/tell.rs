@@ -84,6 +84,8 @@ fn class(anomaly: Anomaly) -> &'static str {
         Anomaly::Cycle(Class::GNonadjacent, _) => {
             "several of them overlooked what another wrote, not one after the other"
         }
+        Anomaly::Phantom(Class::GSingle, _) => "a predicate of one of them overlooked what another wrote",
+        Anomaly::Phantom(..) => "several of them overlooked what another wrote, at least one with a predicate",
         Anomaly::FracturedRead => "or else a reader saw only a part of what one of them wrote",
         _ => "one after the other they overlooked what the next wrote",
     }
@@ -103,7 +105,7 @@ pub fn result(history: &History, judgement: &Judgement, operations: &[Operation]
         (Verdict::Invalid, _) => {
             let names: Vec<String> =
                 judgement.anomalies().into_iter().map(|(name, count)| format!("{name} ({count})")).collect();
-            let promised = judgement.promised.unwrap_or(Model::StrictSerializable).name();
+            let promised = judgement.promise_name().unwrap_or(Model::StrictSerializable.name());
             format!("not {promised}, by {}; {models}", names.join(", "))
         }
         (Verdict::Unknown, Some(reason)) => reason.clone(),
@@ -112,9 +114,15 @@ pub fn result(history: &History, judgement: &Judgement, operations: &[Operation]
                 .to_owned()
         }
         (Verdict::Valid, ..) => {
-            let promised = judgement.promised.map_or("strict serializability", Model::name);
+            let promised = judgement.promise_name().unwrap_or("strict serializability");
+            let lacks_rules =
+                judgement.fresh.is_some() || history.has_rows() && judgement.promised == Some(Model::ConsistentView);
             let open = match (judgement.is_incomplete, history.kind()) {
                 (false, _) => String::new(),
+                (true, _) if lacks_rules => {
+                    "; not examined: the order of some appends and deletions that the reads leave open".to_owned()
+                }
+                (true, _) if history.has_rows() => not_examined("the order of some appends and deletions"),
                 (true, KeyType::ListAppend) => not_examined("the order of appends that were never read"),
                 (true, KeyType::RwRegister) => not_examined("the order of writes where the reads leave it open"),
             };

@@ -74,7 +74,7 @@ mod tests {
     use super::*;
     use crate::transactions::{broken::forbids, graph::Edges};
     use rand::RngExt;
-    use reason::{PROCESS, REALTIME, RW, WR, WW};
+    use reason::{PREDICATE, PROCESS, REALTIME, RW, WR, WW};
 
     type Edge = (u32, u32, u8);
 
@@ -101,7 +101,8 @@ mod tests {
     fn a_forbidden_cycle_is_found_exactly_if_one_of_all_cycles_is_forbidden() {
         let (mut random, mut broken) = (crate::seed::rng(1, "forbidden"), [0; 10]);
         for _ in 0..5_000 {
-            let (count, reasons) = (random.random_range(3..14), [WW, WW, WR, RW, RW, RW, PROCESS, REALTIME]);
+            let (count, reasons) =
+                (random.random_range(3..14), [WW, WW, WR, RW, RW, RW | PREDICATE, PROCESS, REALTIME]);
             let edge = |_| (random.random_range(0..6), random.random_range(0..6), reasons[random.random_range(0..8)]);
             let (all, mut cycles): (Vec<Edge>, _) = ((0..count).map(edge).collect(), Vec::new());
             (0..6).for_each(|start| all_cycles(&all, (start, start), &mut Vec::new(), &mut cycles));

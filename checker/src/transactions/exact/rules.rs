@@ -1,9 +1,10 @@
 //! The rules that an order of transactions must keep on each key.
 
-use super::Reads;
+use super::{Reads, rows::RowRules};
 use crate::history::Outcome;
 use crate::ordering::{self, CHOICES_MAX, Choice, Rules, Steps, Way};
 use crate::transactions::history::{History, INITIAL, NEVER, NONE, Op, by_key};
+use crate::transactions::list_append::Doubt;
 use crate::transactions::{KeyType, Versions};
 use rustc_hash::FxHashMap;
 
@@ -31,6 +32,10 @@ pub enum Fact<'a> {
     Conflict(u32, [u32; 2]),
     /// The read missed the write of the first transaction of a path of dependencies that leads to its reader.
     Missed(Read<'a>, Vec<Dependency>),
+    /// The step found a row.
+    Found(Doubt),
+    /// These steps did not find a row, which one of the `deleters` may have deleted after the `holders` had used it.
+    NotFound { doubts: Vec<Doubt>, deleters: Vec<u32>, holders: Vec<u32> },
 }
 
 /// The second transaction read what the first wrote to a key, or else wrote to that key after it.
@@ -53,6 +58,7 @@ struct Key<'a> {
 pub struct Keys<'a> {
     pub history: &'a History,
     pub reads: Reads,
+    pub rows: Option<RowRules<'a>>,
     keys: Vec<Key<'a>>,
     /// Whether the given links already make each read of a list right.
     has_dependencies: bool,
@@ -63,6 +69,10 @@ impl<'a> Keys<'a> {
     /// Returns a transaction and a key if a read contradicts the writes of its own transaction.
     pub fn new(history: &'a History, versions: Option<&Versions<'_>>, reads: Reads) -> Result<Keys<'a>, (u32, u32)> {
         let (mut keys, mut scratch, mut wrong) = (vec![Key::default(); history.keys()], Vec::new(), None);
+        if let (Some(Versions::Lists(_)), Reads::Serial | Reads::Committed) = (versions, reads) {
+            // The given links decide all about these lists, so only the rules of rows are left.
+            return Ok(Keys { history, reads, rows: None, keys, has_dependencies: true });
+        }
         let may_count = |id| history.transaction(id).outcome != Outcome::Fail;
         for id in history.ids().filter(|&id| versions.map_or_else(|| may_count(id), |it| it.is_there(id))) {
             by_key(history.ops(id), &mut scratch, |number, ops| {
@@ -82,7 +92,7 @@ impl<'a> Keys<'a> {
                 key.writers.extend((!own.is_empty()).then_some((id, own)));
             });
         }
-        wrong.map_or(Ok(Keys { history, reads, keys, has_dependencies: versions.is_some() }), Err)
+        wrong.map_or(Ok(Keys { history, reads, rows: None, keys, has_dependencies: versions.is_some() }), Err)
     }
 
     pub fn start(&self, id: u32) -> u32 {
@@ -246,6 +256,9 @@ impl<'a> Rules for Keys<'a> {
         };
         if self.reads == Reads::Snapshot {
             choices.extend(self.conflicts(group, place, steps));
+        }
+        if let Some(rows) = &self.rows {
+            choices.extend(rows.broken(self, group, place, steps));
         }
         choices
     }

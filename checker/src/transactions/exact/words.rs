@@ -7,6 +7,7 @@ use crate::transactions::anomaly::Anomaly;
 use crate::transactions::findings::{Edge, Finding};
 use crate::transactions::graph::reason;
 use crate::transactions::history::{NONE, Op};
+use crate::transactions::list_append::Doubt;
 use crate::transactions::{Model, Versions, tell};
 
 /// Returns the finding of a proof, or `None` if one of its edges cannot be derived again.
@@ -16,7 +17,9 @@ pub fn finding<'a>(
     proof: &Proof<Fact<'a>>,
     model: Model,
 ) -> Option<Finding> {
-    let (anomaly, summary) = (Anomaly::NoOrder(model), String::new());
+    // Without predicates, these two models are the same.
+    let weakest = if model == Model::Serializable && !keys.history.has_rows() { Model::RepeatableRead } else { model };
+    let (anomaly, summary) = (Anomaly::NoOrder(weakest), String::new());
     let (transactions, because, edges) = (Vec::new(), Vec::new(), Vec::new());
     let finding = Finding { anomaly, keys: Vec::new(), transactions, summary, because, edges };
     let mut telling = Telling { keys, versions, finding, is_derived: true };
@@ -61,6 +64,12 @@ impl Telling<'_> {
             Op::Value { version, .. } | Op::Write { version, .. } => history.version_text(version),
         };
         format!("{} read {seen} from {}", self.name(read.reader), self.key(read.op.key()))
+    }
+
+    /// Describes a step on a row: `T1 found no row x`.
+    fn found(&mut self, doubt: &Doubt) -> String {
+        self.key(doubt.step.key);
+        format!("{} {}", self.name(doubt.reader), self.keys.history.found_text(doubt.step))
     }
 
     fn dependency(&mut self, &Dependency { from, to, key, is_read }: &Dependency) -> String {
@@ -118,6 +127,15 @@ impl<'a> Words<Fact<'a>> for Telling<'_> {
             Fact::Conflict(key, [one, other]) => {
                 let (one, other) = (self.name(*one), self.name(*other));
                 format!("{one} and {other} both wrote to {}, and therefore cannot overlap", self.key(*key))
+            }
+            Fact::Found(doubt) => format!("{}, which another transaction must have created", self.found(doubt)),
+            Fact::NotFound { doubts, deleters, holders } => {
+                let found = Vec::from_iter(doubts.iter().map(|doubt| self.found(doubt))).join(" and ");
+                let deleters = Vec::from_iter(deleters.iter().map(|&id| self.name(id))).join(" or ");
+                let deleted = if deleters.is_empty() { deleters } else { format!(", or after {deleters} deleted it") };
+                let holders = self.names(holders);
+                let held = if holders.is_empty() { holders } else { format!("; for {holders} it was not yet deleted") };
+                format!("{found}, which is right only before the appends that made such a row{deleted}{held}")
             }
             Fact::Missed(read, path) => {
                 let (source, read) = (self.keys.source(read), self.read(read));

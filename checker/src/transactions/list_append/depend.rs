@@ -16,6 +16,9 @@ impl Lists<'_> {
                 by_key(history.ops(id), &mut scratch, |key, ops| self.access(id, key, ops, edges));
             }
         }
+        if history.has_rows() {
+            self.depend_on_rows(edges);
+        }
         self.last_readers.sort_unstable();
         self.unread.sort_unstable();
         self.unread.dedup();

@@ -7,7 +7,14 @@ use crate::transactions::history::{NONE, Op, by_key};
 impl Lists<'_> {
     /// Returns the key and the explanation of a dependency between two transactions. The explanation calls them `one`
     /// and `other`. Returns `None` if the dependency cannot be derived again.
-    pub fn why(&self, (from, to): (u32, u32), why: u8, (one, other): (&str, &str)) -> Option<(u32, String)> {
+    pub fn why(&self, ids: (u32, u32), why: u8, names: (&str, &str)) -> Option<(u32, String)> {
+        if why & (reason::PREDICATE | reason::REALTIME) != 0 {
+            return self.why_by_rows(ids, why, names);
+        }
+        self.why_by_lists(ids, why, names).or_else(|| self.why_by_rows(ids, why, names))
+    }
+
+    fn why_by_lists(&self, (from, to): (u32, u32), why: u8, (one, other): (&str, &str)) -> Option<(u32, String)> {
         let history = self.history;
         let writes = |id: u32| history.ops(id).iter().filter_map(|op| Some((op.key(), op.written()?)));
         // The index of a version in the longest list. Versions that were never read come last, because `NONE` is the

@@ -7,6 +7,7 @@ mod long;
 mod oracle;
 mod orders;
 mod random;
+mod rows;
 
 use serde_json::Value;
 use std::sync::Arc;
@@ -19,8 +20,8 @@ use whitewater_checker::{
 /// Returns a transaction with `value` as its micro-operations. `call` and `ret` are the positions of its invocation and
 /// its completion in the history.
 pub fn txn(process: u64, value: Value, outcome: Outcome, (call, ret): (u64, u64)) -> Operation {
-    let is_read = |part: &Value| part[0] == "r";
-    let asked = |part: &Value| if is_read(part) { serde_json::json!(["r", part[1], null]) } else { part.clone() };
+    let is_read = |part: &Value| matches!(part[0].as_str(), Some("r" | "select" | "exists" | "delete"));
+    let asked = |part: &Value| if is_read(part) { serde_json::json!([part[0], part[1], null]) } else { part.clone() };
     let input: Arc<Value> = Value::from_iter(value.as_array().expect("a list").iter().map(asked)).into();
     Operation {
         process,
