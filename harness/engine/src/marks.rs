@@ -143,7 +143,10 @@ fn visit(f: &str, value: &mut Value, change: &mut dyn FnMut(&mut u64)) {
     // The steps of a transaction and the changes of a watch have their value in the third place.
     if f == "watch" || is_transaction(value) {
         let steps = value.as_array_mut().into_iter().flatten();
-        return steps.filter_map(|step| step.get_mut(2)).for_each(|value| visit_numbers(value, change));
+        return steps.filter_map(|step| step.get_mut(2)).for_each(|value| match value {
+            Value::Object(rows) if f != "watch" => rows.values_mut().for_each(|row| visit_numbers(row, change)),
+            _ => visit_numbers(value, change),
+        });
     }
     let has_key = value[0].is_string();
     let Some(rest) = (if has_key { value.get_mut(1) } else { Some(value) }) else { return };
@@ -178,6 +181,7 @@ mod tests {
             ("grant", json!(["k1", [7, 7]]), json!(["k1", [mark, 7]])),
             ("watch", json!([[7, "k1", 7]]), json!([[7, "k1", mark]])),
             ("watch", json!({"after": 7}), json!({"after": 7})),
+            ("txn", json!([["select", {"length": 7}, {"k": [7]}]]), json!([["select", {"length": 7}, {"k": [mark]}]])),
             ("txn", json!([["r", 7, [6, 7]]]), json!([["r", 7, [6, mark]]])),
             ("broadcast", json!(7), json!(mark)),
         ] {

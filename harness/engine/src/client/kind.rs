@@ -18,6 +18,8 @@ pub enum OperationKind {
     Lease,
     /// Jobs that are delivered until they are acknowledged.
     Jobs,
+    /// Lists whose transactions also have the steps `select`, `exists` and `delete`.
+    Rows,
 }
 
 impl OperationKind {
@@ -32,6 +34,7 @@ impl OperationKind {
             OperationKind::Watch => &["watch"],
             OperationKind::Lease => &["grant", "renew"],
             OperationKind::Jobs => &["submit", "take", "ack"],
+            OperationKind::Rows => &["txn"],
         }
     }
 
@@ -58,6 +61,7 @@ impl OperationKind {
             OperationKind::Remove => OperationKind::Data(DataType::Set),
             OperationKind::Watch => OperationKind::Delete,
             OperationKind::Jobs => OperationKind::Data(DataType::Queue),
+            OperationKind::Rows => OperationKind::Data(DataType::ListAppend),
         }
     }
 

@@ -5,7 +5,7 @@ use super::{
 };
 use crate::{
     nearest::find_named,
-    protocol::program::all_requests,
+    protocol::program::operation_names,
     span::Span,
     system::{ActionTarget, Condition, Endings, LogRules, Pattern, Restart, StopProcess},
     test::{FIRST_ROLE, Needs, RaftSettings, Role, Source},
@@ -377,7 +377,7 @@ impl TryFrom<String> for OperationName {
     type Error = String;
 
     fn try_from(name: String) -> Result<OperationName, String> {
-        find_named("operation", &name, all_requests(), |known| known).map(|_| OperationName(name))
+        find_named("operation", &name, operation_names(), |known| known).map(|_| OperationName(name))
     }
 }
 

@@ -34,7 +34,7 @@ use crate::{
     },
     launch::FailedStarts,
     lock,
-    protocol::program::{ClientLog, request_type},
+    protocol::program::{ClientLog, ROWS, request_type},
     span::Span,
     store::RunDir,
     system::{
@@ -259,6 +259,9 @@ impl System for DescribedSystem {
 
     fn offers(&self, kind: OperationKind, function: &str) -> bool {
         let client = &self.description.client;
+        if kind == OperationKind::Rows {
+            return matches!(client.access, Access::Program(_)) && client.offers(function) && client.offers(ROWS);
+        }
         let OperationKind::Data(data) = kind else {
             let is_known = !matches!(client.access, Access::Protocol(..)) || StandardMapping::supports(kind);
             return is_known && client.offers(function);

@@ -84,6 +84,15 @@ fn all() -> Vec<Kind> {
         with("take", json!(["j1", null]), Expected::Delivery),
         does("ack", json!(["j1", KEPT])),
     ];
+    let step = |f, key: Value, result: Value| gives("txn", json!([[f, key, null]]), json!([[f, key, result]]));
+    let rows = vec![
+        does("txn", json!([["append", "k3", 1], ["append", "k3", 2], ["append", "k4", 3]])),
+        step("select", json!({"keys": ["k3", "k4", "k5"], "length": 2}), json!({"k3": [1, 2]})),
+        step("exists", json!("k3"), json!(true)),
+        step("delete", json!("k3"), json!(true)),
+        step("delete", json!("k3"), json!(false)),
+        step("exists", json!("k3"), json!(false)),
+    ];
     vec![
         ("register", OperationKind::Data(DataType::Register), register),
         (
@@ -109,6 +118,7 @@ fn all() -> Vec<Kind> {
         ("watch", OperationKind::Watch, watch),
         ("lease", OperationKind::Lease, lease),
         ("jobs", OperationKind::Jobs, jobs),
+        ("rows", OperationKind::Rows, rows),
     ]
 }
 
@@ -228,7 +238,7 @@ impl Try {
         let finds_nothing =
             (f == "dequeue" || f == "take") && completion.outcome == Outcome::Ok && completion.value[1].is_null();
         let only_reads = ["read", "watch", "poll", "list_committed_offsets"].contains(&f.as_str())
-            || f == "txn" && value[0][0] == "r"
+            || f == "txn" && matches!(value[0][0].as_str(), Some("r" | "select" | "exists"))
             || finds_nothing;
         let sentence = format!("`{f}` of {value} at {} {wrong}", answer.node);
         Err(Miss { sentence, is_harmless: only_reads || completion.outcome == Outcome::Fail })

@@ -139,7 +139,9 @@ fn operations(kind: OperationKind, attempt: u64) -> Vec<Invocation> {
         OperationKind::Watch => ("write", json!([KEY, attempt])),
         OperationKind::Lease => ("grant", json!([format!("{KEY}{attempt}"), [FIRST_HOLDER + attempt, 1000]])),
         OperationKind::Jobs => ("submit", json!([KEY, attempt])),
-        OperationKind::Data(_) | OperationKind::Delete | OperationKind::Remove => return on_data(kind.data(), attempt),
+        OperationKind::Data(_) | OperationKind::Delete | OperationKind::Remove | OperationKind::Rows => {
+            return on_data(kind.data(), attempt);
+        }
     };
     vec![Invocation::new(f, value)]
 }

@@ -19,4 +19,5 @@ pub(crate) use message::{ErrorReply, KEY_DOES_NOT_EXIST, PRECONDITION_FAILED, Re
 pub use operation::all_requests;
 pub(crate) use operation::{KINDS, completion, element, field_names, fields_with_kind};
 pub use operation::{REQUESTS, request_type};
+pub(crate) use operation::{ROWS, operation_names};
 pub use piped::PipedClient;

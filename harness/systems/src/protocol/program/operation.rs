@@ -40,6 +40,14 @@ pub fn all_requests() -> Vec<&'static str> {
     [&REQUESTS[..], &EXTRA_REQUESTS, &["dump"]].concat()
 }
 
+/// With this name in `operations`, a program says that its `txn` has the steps `select`, `exists` and `delete`.
+pub(crate) const ROWS: &str = "rows";
+
+/// Returns the names that `operations` may have.
+pub(crate) fn operation_names() -> Vec<&'static str> {
+    [&all_requests()[..], &[ROWS]].concat()
+}
+
 /// Returns the type of the request for an operation, or `None` if the protocol has none.
 pub fn request_type(data: DataType, function: &str) -> Option<&str> {
     match data {
@@ -223,12 +231,19 @@ fn steps(data: DataType, asked: &Value, answered: &Value) -> Option<Value> {
             return None;
         }
         Some(match data {
+            _ if function == "select" => json!([function, key, rows(answered.get(2)?)?]),
+            _ if function == "exists" || function == "delete" => json!([function, key, answered[2].as_bool()?]),
             _ if function != READ => asked.clone(),
             DataType::ListAppend => json!([function, key, elements(answered.get(2)?)]),
             _ => json!([function, key, element(answered.get(2)?)]),
         })
     };
     if asked.len() == answered.len() { asked.iter().zip(answered).map(step).collect() } else { None }
+}
+
+/// Returns the answer to a `select`. Null is no answer, because a program that ignores the step would return it.
+fn rows(rows: &Value) -> Option<Value> {
+    Some(rows.as_object()?.iter().map(|(key, list)| (key.clone(), elements(list))).collect())
 }
 
 /// Returns a value that was read. The workloads write only numbers, and some languages read them back as text.
@@ -287,6 +302,10 @@ mod tests {
         assert_eq!(ok(DataType::Set, "read", read.clone(), &json!({"value": ["1", 2]})), json!(["k", [1, 2]]));
         assert_eq!(ok(DataType::Counter, "read", read, &json!({"value": null})), json!(["k", 0]));
         assert_eq!(ok(DataType::Counter, "add-and-get", json!(["k", 1]), &json!({"value": 3})), json!(["k", [1, 3]]));
+        let on_rows = |rows, found| json!([["select", {"keys": ["k"], "length": 1}, rows], ["delete", "k", found]]);
+        let answer = json!({"txn": on_rows(json!({"k": ["1"]}), json!(true))});
+        let result = ok(DataType::ListAppend, "txn", on_rows(Value::Null, Value::Null), &answer);
+        assert_eq!(result, on_rows(json!({"k": [1]}), json!(true)));
         let steps = json!([["append", "k", 1], ["r", "k", null], ["r", "l", null]]);
         let answer = json!([["append", "k", 1], ["r", "k", [1]], ["r", "l", null]]);
         let result = json!([["append", "k", 1], ["r", "k", [1]], ["r", "l", []]]);
