@@ -66,10 +66,7 @@ impl Data {
             (DataType::Bank(accounts), _) => self.bank(f, value, accounts, rules),
             (DataType::Log, _) => self.log(f, value, rules),
             (DataType::ListAppend | DataType::RwRegister | DataType::RegisterGroup, _) => {
-                let step = |step: &Value| {
-                    let result = self.object(text(&step[1])).execute(text(&step[0]), &step[2], rules);
-                    json!([step[0], step[1], result])
-                };
+                let step = |step: &Value| json!([step[0], step[1], self.step(step, rules)]);
                 value.as_array().expect("steps").iter().map(step).collect()
             }
             (_, "watch") => {
@@ -92,6 +89,19 @@ impl Data {
 
     fn object(&mut self, key: &str) -> &mut Object {
         self.objects.entry(key.to_owned()).or_default()
+    }
+
+    fn step(&mut self, step: &Value, rules: &Rules) -> Value {
+        if let Some(keys) = step[1]["keys"].as_array() {
+            let rows = keys.iter().map(text).map(|key| (key, self.object(key).elements.clone()));
+            return rows.filter(|(_, list)| list.len() as i64 >= number(&step[1]["length"])).collect();
+        }
+        let object = self.object(text(&step[1]));
+        match text(&step[0]) {
+            "exists" => json!(!object.elements.is_empty()),
+            "delete" => json!(!std::mem::take(&mut object.elements).is_empty()),
+            function => object.execute(function, &step[2], rules),
+        }
     }
 
     fn bank(&mut self, function: &str, value: &Value, accounts: &[&str], rules: &Rules) -> Value {

@@ -54,6 +54,8 @@ pub const ROWS: &[Row] = &[
     weak("counter", "eventual", &[LAGS]),
     row("append", &[]),
     weak("append", "read-committed", &[]),
+    row("rows", &[]),
+    weak("rows", "fresh-read-committed", &[]),
     row("rw-register", &[]),
     weak("rw-register", "read-committed", &[]),
     row("queue", &[]),

@@ -25,6 +25,7 @@ mod part;
 mod promised;
 pub mod queue;
 pub mod register;
+mod rows;
 pub mod rw_register;
 pub mod session;
 pub mod set;
@@ -60,4 +61,6 @@ pub use stale_read::StaleRead;
 pub use sum::Sum;
 pub use unique_ids::UniqueIds;
 #[doc(hidden)]
-pub use {deletions::Deletions, health::HealthChecks, jobs::Jobs, lease::Lease, updates::Items, watch::Watch};
+pub use {
+    deletions::Deletions, health::HealthChecks, jobs::Jobs, lease::Lease, rows::Rows, updates::Items, watch::Watch,
+};

@@ -99,6 +99,11 @@ fn apply(data: &mut Data, kind: DataType, operation: &Invocation) -> Value {
 }
 
 fn apply_step(data: &mut Data, kind: DataType, step: &Value) -> Value {
+    if let Some(keys) = step[1]["keys"].as_array() {
+        let rows = keys.iter().filter_map(|key| Some((key.as_str()?, data.get(key.as_str()?)?.clone())));
+        let rows: Value = rows.filter(|(_, list)| Some(list.len() as u64) >= step[1]["length"].as_u64()).collect();
+        return json!([step[0], step[1], rows]);
+    }
     let [f, key] = [&step[0], &step[1]].map(|word| word.as_str().expect("text"));
     json!([f, key, apply_one(data, kind, f, key, &step[2])])
 }
@@ -112,6 +117,8 @@ fn apply_one(data: &mut Data, kind: DataType, f: &str, key: &str, argument: &Val
             values.push(argument.clone());
             argument.clone()
         }
+        (DataType::ListAppend, "exists") => json!(!values.is_empty()),
+        (DataType::ListAppend, "delete") => json!(!std::mem::take(values).is_empty()),
         (DataType::Queue, "dequeue") if values.is_empty() => Value::Null,
         (DataType::Queue, "dequeue") => values.remove(0),
         (DataType::Counter, "read") => values.first().cloned().unwrap_or(json!(0)),

@@ -104,12 +104,16 @@ impl Generator for Transactions {
         }
     }
 
-    /// Reads the keys that were used, and then all of them again: if the first read of a key is
-    /// wrong, the second one contradicts it.
     fn final_operations(&mut self, _now_ns: u64) -> Vec<Invocation> {
-        let keys = self.keys.for_final_reads();
-        let read = |keys: &[String]| keys.iter().map(|key| json!([READ, key, null])).collect();
-        let all = keys.chunks(self.steps_max).chain(keys.chunks(1));
-        all.map(|keys| Invocation::new(TXN, read(keys))).collect()
+        final_reads(&self.keys, self.steps_max)
     }
+}
+
+/// Reads the keys that were used, and then all of them again: if the first read of a key is wrong, the second one
+/// contradicts it.
+pub(crate) fn final_reads(keys: &Keys, steps_max: usize) -> Vec<Invocation> {
+    let keys = keys.for_final_reads();
+    let read = |keys: &[String]| keys.iter().map(|key| json!([READ, key, null])).collect();
+    let all = keys.chunks(steps_max).chain(keys.chunks(1));
+    all.map(|keys| Invocation::new(TXN, read(keys))).collect()
 }

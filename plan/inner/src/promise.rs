@@ -1,5 +1,9 @@
 //! The promise by which a test or a history is judged: which promises fit which data, and their checkers.
 
+mod consistency;
+
+pub(crate) use consistency::Consistency;
+
 use crate::registry;
 use harness::released::released_workload;
 use serde_json::Value;
@@ -12,7 +16,6 @@ use whitewater_model::{
         promise::{Eventual, Promise, Sequential},
         transactions::{Isolation, KeyType, models::Model},
     },
-    nearest,
     test::RunSpec,
 };
 use workloads::{AlsoChecked, Promised, WeakRwRegister};
@@ -39,7 +42,7 @@ impl Data {
     fn of_workload(name: &str) -> Option<Data> {
         match name {
             "register" | "follower-reads" => Some(Data::Object(ObjectKind::CasRegister)),
-            "append" => Some(Data::Transactions(KeyType::ListAppend)),
+            "append" | "rows" => Some(Data::Transactions(KeyType::ListAppend)),
             // The other workloads have the name of their model.
             name => Data::of_model(name),
         }
@@ -53,8 +56,12 @@ impl Data {
         all.find(|(known, _)| *known == name).map(|(_, data)| data)
     }
 
-    fn fits(self, promise: Promise) -> bool {
+    fn fits(self, promise: Consistency) -> bool {
         use ObjectKind::{CasRegister, Counter, Queue, Set};
+        // Only a list shows the order of its versions, which the promises with fresh reads need.
+        let Consistency::Released(promise) = promise else {
+            return matches!(self, Data::Transactions(KeyType::ListAppend));
+        };
         match (self, promise) {
             (Data::Object(kind), Promise::Linearizable) => kind != Queue,
             (Data::Object(CasRegister), Promise::Sequential)
@@ -70,7 +77,15 @@ impl Data {
     }
 
     /// Returns the checker of a promise that fits, or `None` if the usual checkers demand just that.
-    fn checker(self, promise: Promise, Setting { initial, recovery, reconnects }: Setting) -> Option<Box<dyn Checker>> {
+    fn checker(
+        self,
+        promise: Consistency,
+        Setting { initial, recovery, reconnects }: Setting,
+    ) -> Option<Box<dyn Checker>> {
+        let promise = match promise {
+            Consistency::Released(promise) => promise,
+            Consistency::Fresh(fresh) => return Some(Box::new(fresh)),
+        };
         Some(match (self, promise) {
             (_, Promise::Sequential) => Box::new(Sequential { initial, reconnects }),
             (Data::Object(kind), Promise::Eventual) => Box::new(Eventual { kind, initial, recovery }),
@@ -89,8 +104,8 @@ impl Data {
     }
 
     /// Returns the checker of durability for a run, unless the checkers of the promise demand that already.
-    fn durability(self, promise: Option<Promise>, recovery: Duration, may_lose: bool) -> Option<Durability> {
-        let order = match (self, promise) {
+    fn durability(self, promise: Option<Consistency>, recovery: Duration, may_lose: bool) -> Option<Durability> {
+        let order = match (self, promise.and_then(Consistency::released)) {
             (_, Some(Promise::Sequential)) => WriteOrder::Sessions,
             (Data::Object(_) | Data::Changes, _) => return None,
             // Any node answers its reads, and each key is written once.
@@ -113,16 +128,14 @@ impl Data {
 /// # Errors
 /// If there is none. The error is a sentence that suggests the nearest name.
 pub fn named(name: &str) -> Result<Promise, String> {
-    let name = name.trim();
-    let promise = Promise::all().find(|promise| promise.name() == name);
-    promise.ok_or_else(|| format!("no promise is named `{name}`{}", nearest(name, Promise::all().map(Promise::name))))
+    Consistency::named(name)?.released().ok_or_else(|| format!("the promise `{name}` can be chosen only by its name"))
 }
 
 /// Returns the data if the promise fits it. `subject` names the data in the error, such as `the workload set`.
-fn fitting(data: Option<Data>, subject: &str, promise: Promise) -> Result<Data, String> {
-    let fits = |promise: &Promise| data.is_some_and(|data| data.fits(*promise));
+fn fitting(data: Option<Data>, subject: &str, promise: Consistency) -> Result<Data, String> {
+    let fits = |promise: &Consistency| data.is_some_and(|data| data.fits(*promise));
     data.filter(|data| data.fits(promise)).ok_or_else(|| {
-        let others = match Vec::from_iter(Promise::all().filter(fits).map(Promise::name))[..] {
+        let others = match Vec::from_iter(Consistency::all().filter(fits).map(Consistency::name))[..] {
             [] => "it has no choice of promises".to_owned(),
             [one] => format!("only {one} does"),
             ref names => format!("these do: {}", names.join(", ")),
@@ -136,7 +149,7 @@ fn fitting(data: Option<Data>, subject: &str, promise: Promise) -> Result<Data, 
 /// # Errors
 /// If there is no such promise, or it does not fit the workload. The error is a sentence that names those that do.
 pub fn chosen(workload: &str, name: &str) -> Result<String, String> {
-    let promise = named(name)?;
+    let promise = Consistency::named(name)?;
     fitting(Data::of_workload(workload), &format!("the workload {workload}"), promise)?;
     Ok(promise.name().to_owned())
 }
@@ -145,7 +158,7 @@ pub fn chosen(workload: &str, name: &str) -> Result<String, String> {
 /// not fit.
 pub fn workload(test: &RunSpec) -> Option<Box<dyn Workload>> {
     let workload = isolated(test)?;
-    let promise = test.consistency.as_deref().and_then(|name| named(name).ok());
+    let promise = test.consistency.as_deref().and_then(|name| Consistency::named(name).ok());
     let recovery = Duration::from_millis(test.recovery_ms);
     let data = Data::of_workload(&test.workload);
     let workload: Box<dyn Workload> =
@@ -163,10 +176,10 @@ fn isolated(test: &RunSpec) -> Option<Box<dyn Workload>> {
     let recovery = Duration::from_millis(test.recovery_ms);
     let workload = registry::workload(&test.workload, test)?;
     let Some(name) = &test.consistency else { return Some(workload) };
-    let promise = named(name).ok()?;
+    let promise = Consistency::named(name).ok()?;
     let data = Data::of_workload(&test.workload).filter(|data| data.fits(promise))?;
     let setting = Setting { recovery, reconnects: true, ..Setting::default() };
-    let is_weak = matches!(promise, Promise::Isolation(Model::ReadUncommitted | Model::ReadCommitted));
+    let is_weak = matches!(promise.released(), Some(Promise::Isolation(Model::ReadUncommitted | Model::ReadCommitted)));
     let needs_last_values =
         is_weak && test.conventions().answers_locally && matches!(data, Data::Transactions(KeyType::RwRegister));
     Some(match data.checker(promise, setting) {
@@ -183,8 +196,13 @@ fn isolated(test: &RunSpec) -> Option<Box<dyn Workload>> {
 /// # Errors
 /// If the promise or the initial value does not fit the model.
 pub fn checker_of(model: &str, initial: Value, promise: Promise) -> Result<Box<dyn Checker>, String> {
+    checker_for(model, initial, Consistency::Released(promise))
+}
+
+/// As [`checker_of`], for any promise.
+pub(crate) fn checker_for(model: &str, initial: Value, promise: Consistency) -> Result<Box<dyn Checker>, String> {
     let data = fitting(Data::of_model(model), &format!("--model {model}"), promise)?;
-    if promise == Promise::AtLeastOnce && !initial.is_null() {
+    if promise.released() == Some(Promise::AtLeastOnce) && !initial.is_null() {
         return Err(format!("--initial {initial}: at-least-once knows only queues that are empty at first"));
     }
     let usual = registry::checker_of(model, initial.clone())?;
@@ -201,7 +219,7 @@ mod tests {
     };
 
     fn promises_of(workload: &str) -> String {
-        let names = Promise::all().filter_map(|promise| chosen(workload, promise.name()).ok());
+        let names = Consistency::all().filter_map(|promise| chosen(workload, promise.name()).ok());
         names.collect::<Vec<_>>().join(" ")
     }
 
@@ -210,7 +228,10 @@ mod tests {
         assert_eq!(promises_of("follower-reads"), "linearizable sequential eventual");
         assert_eq!([promises_of("set"), promises_of("counter")], ["linearizable eventual"; 2]);
         assert_eq!(promises_of("queue"), "fifo at-least-once");
-        assert_eq!(["append", "rw-register"].map(|workload| promises_of(workload).split(' ').count()), [10; 2]);
+        assert_eq!(
+            ["append", "rows", "rw-register"].map(|workload| promises_of(workload).split(' ').count()),
+            [12, 12, 10]
+        );
         assert!(promises_of("bank").ends_with(" snapshot-isolation repeatable-read consistent-view"));
         assert!(promises_of("long-fork").ends_with(" snapshot-isolation repeatable-read"));
         assert_eq!(["lock", "session", "unique-ids", "stale-read"].map(promises_of), [""; 4]);
@@ -220,7 +241,7 @@ mod tests {
     fn each_checker_judges_a_prefix_unless_it_needs_the_final_reads_or_only_measures() {
         let commands = Some(Commands { folder: "/".into(), names: Vec::new() });
         for (name, _) in registry::WORKLOADS.iter() {
-            let promises = Promise::all().filter_map(|promise| chosen(name, promise.name()).ok());
+            let promises = Consistency::all().filter_map(|promise| chosen(name, promise.name()).ok());
             for consistency in promises.map(Some).chain([None]) {
                 let test = Test { workload: name.into(), consistency, commands: commands.clone(), ..Test::example() };
                 for checker in workload(&RunSpec::new(test)).expect("a workload").checkers() {
@@ -258,7 +279,7 @@ mod tests {
 
     #[test]
     fn a_run_demands_durability_under_each_level_of_isolation_and_a_recorded_history_does_not() {
-        for name in ["append", "rw-register", "bank", "long-fork"] {
+        for name in ["append", "rows", "rw-register", "bank", "long-fork"] {
             for promise in promises_of(name).split(' ') {
                 let test =
                     RunSpec::new(Test { workload: name.into(), consistency: Some(promise.into()), ..Test::example() });

@@ -1,7 +1,7 @@
 //! The names of workloads, systems and other choices. A new workload or system needs a file of its own and an entry
 //! here. A new nemesis needs an entry in the harness's table of fault families.
 
-use crate::{Options, TestOptions};
+use crate::{Options, TestOptions, promise::Consistency};
 use node::{crash_point::CrashPoint, raft::Bug};
 use serde_json::Value;
 use std::{borrow::Cow, sync::Arc, time::Duration};
@@ -15,8 +15,7 @@ use whitewater_engine::{
 use whitewater_model::{
     checker::{
         Bank, ChangeStream, Checker, FifoQueue, Jobs, Leases, Linearizability, LongFork, Patience, SessionGuarantees,
-        Sessions, SetFull, TotalQueue, Transactions, UniqueIds, objects::ObjectKind, promise::Promise,
-        transactions::KeyType,
+        Sessions, SetFull, TotalQueue, Transactions, UniqueIds, objects::ObjectKind, transactions::KeyType,
     },
     history::Fault,
     nearest,
@@ -60,6 +59,7 @@ pub const WORKLOADS: Names = names(&[
     ("set", "add elements to sets, and read whole sets; checked for linearizability and lost elements"),
     ("counter", "add to counters, and read them; checked for linearizability"),
     ("append", "append to lists and read lists in transactions; checked for strict serializability"),
+    ("rows", "as append, with predicate reads and deletions, as in a SQL table; also finds phantoms"),
     ("rw-register", "write and read registers in transactions; checked for strict serializability"),
     (
         "queue",
@@ -266,7 +266,7 @@ pub fn crash_points() -> Names {
 pub fn kinds() -> [(&'static str, Names); 10] {
     [
         ("workloads", WORKLOADS),
-        ("promises", Names(Promise::all().map(|promise| (promise.name(), promise.summary())).collect())),
+        ("promises", Names(Consistency::all().map(|promise| (promise.name(), promise.summary())).collect())),
         ("nemeses", nemeses()),
         ("shapes", Names(Shape::ALL.iter().map(|shape| (shape.name(), shape.summary())).collect())),
         ("targets", Names(Target::ALL.iter().map(|target| (target.name(), target.summary())).collect())),
@@ -340,6 +340,7 @@ pub fn workload(name: &str, test: &RunSpec) -> Option<Box<dyn Workload>> {
         "set" => Some(Box::new(workloads::Set)),
         "counter" => Some(Box::new(workloads::Counter)),
         "append" => Some(Box::new(workloads::Append)),
+        "rows" => Some(Box::new(workloads::Rows)),
         "rw-register" => Some(Box::new(workloads::RwRegister)),
         "queue" => Some(Box::new(workloads::Queue)),
         "unique-ids" => Some(Box::new(workloads::UniqueIds)),

@@ -2,7 +2,7 @@
 
 use super::{Limits, Summed, as_promised, confirmed, fitting::fitting, history_file, is_served, usable, with_remarks};
 use crate::{
-    promise,
+    promise::{self, Consistency},
     registry::{self, models},
 };
 use serde_json::Value;
@@ -11,7 +11,6 @@ use whitewater_model::{
     checker::{
         Checker, IMPOSSIBLE_VALUE, Linearizability, Record, Verdict,
         judge::{NOT_JUDGED, UNFIT, ask},
-        promise::Promise,
     },
     store::{Notation, read_any_history},
 };
@@ -25,7 +24,7 @@ pub struct Model {
     /// Whether the user chose the model.
     pub is_chosen: bool,
     initial: Value,
-    pub promise: Option<Promise>,
+    pub promise: Option<Consistency>,
     /// The checker, or the reason why the promise does not fit. It need not fit if only runs are checked.
     checker: Result<Box<dyn Checker>, String>,
 }
@@ -39,8 +38,8 @@ impl Model {
         let name = models().find("model", model.unwrap_or(USUAL))?;
         let initial = initial(first)?;
         let usual = registry::checker_of(name, initial.clone())?;
-        let promise = promise.map(promise::named).transpose()?;
-        let checker = promise.map_or(Ok(usual), |promise| promise::checker_of(name, initial.clone(), promise));
+        let promise = promise.map(Consistency::named).transpose()?;
+        let checker = promise.map_or(Ok(usual), |promise| promise::checker_for(name, initial.clone(), promise));
         Ok(Model { name, is_chosen: model.is_some(), initial, promise, checker })
     }
 }
@@ -90,5 +89,5 @@ pub fn judge(path: &Path, model: &Model, limits: Limits) -> Result<Summed, Strin
     let result = with_remarks(result.into(), || checker.remarks(&record));
     // Freeing millions of operations one by one would take a tenth of the total time, and the program ends soon.
     std::mem::forget(record);
-    Ok(as_promised(confirmed(result, served), model.promise.map(Promise::name)))
+    Ok(as_promised(confirmed(result, served), model.promise.map(Consistency::name)))
 }

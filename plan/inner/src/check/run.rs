@@ -1,7 +1,7 @@
 //! Checks a run of this program again with the checkers of its workload and its promise.
 
 use super::{Limits, Summed, as_promised, confirmed, is_served, usable, with_remarks};
-use crate::promise;
+use crate::promise::{self, Consistency};
 use std::{collections::BTreeMap, fs, path::Path};
 use whitewater_engine::{
     assertions::has_content,
@@ -9,8 +9,7 @@ use whitewater_engine::{
 };
 use whitewater_model::{
     checker::{
-        self, CheckResult, Remark, Results, Rounds, Verdict, Violation, assertions, judge::is_judged, promise::Promise,
-        raft_messages,
+        self, CheckResult, Remark, Results, Rounds, Verdict, Violation, assertions, judge::is_judged, raft_messages,
     },
     exit::Exit,
     store::{RunDir, read_history, read_json},
@@ -19,13 +18,13 @@ use whitewater_model::{
 };
 
 /// Checks the run in the folder `path`, by the `other` promise or else by its own.
-pub fn judge(path: &Path, other: Option<Promise>, limits: Limits) -> Result<Summed, String> {
+pub fn judge(path: &Path, other: Option<Consistency>, limits: Limits) -> Result<Summed, String> {
     let refuse = |why: String| format!("{}: {why}", path.display());
     let run = RunDir::new(path);
     let test =
         fs::read(run.test()).map_err(|error| refuse(format!("it is not the folder of a run: test.json: {error}")))?;
     let mut test: RunSpec = serde_json::from_slice(&test).map_err(|error| refuse(format!("test.json: {error}")))?;
-    let name = other.map(Promise::name).or(test.consistency.as_deref());
+    let name = other.map(Consistency::name).or(test.consistency.as_deref());
     test.consistency = name.map(|name| promise::chosen(&test.workload, name)).transpose().map_err(refuse)?;
     let workload = promise::workload(&test)
         .ok_or_else(|| refuse(format!("no workload is named `{}`; --model chooses a model", test.workload)))?;
