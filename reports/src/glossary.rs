@@ -4,7 +4,7 @@ use crate::headline::Headline;
 use whitewater_model::checker::{CheckResult, Results, SituationKind, judge::ALLOWED};
 
 /// The names of anomalies, as properties of violations and as counts.
-const ANOMALIES: [(&str, &str); 11] = [
+const ANOMALIES: [(&str, &str); 16] = [
     ("G0", "transactions overwrote each other's writes in a cycle"),
     ("G1a", "a transaction read what a failed transaction wrote"),
     ("G1b", "a transaction read a value that its writer replaced before it committed"),
@@ -12,6 +12,11 @@ const ANOMALIES: [(&str, &str); 11] = [
     ("G-single", "a transaction missed a write of another one that it depends on (read skew)"),
     ("G-nonadjacent", "transactions saw the writes of others in orders that contradict each other (as in a long fork)"),
     ("G2-item", "transactions each changed what another one had read, so none can be first (write skew)"),
+    ("G-single-predicate", "a predicate missed a write of a transaction that its own one depends on (a phantom)"),
+    ("G-nonadjacent-predicate", "transactions saw rows appear or disappear in orders that contradict each other"),
+    ("G2", "transactions each changed what another one had read or searched for (write skew with a phantom)"),
+    ("stale-read", "a transaction missed a commit that had happened before it began"),
+    ("non-monotonic-view", "a statement missed a commit that had happened before an earlier statement"),
     ("fractured-read", "a transaction saw one write of another one, and missed a second"),
     ("no-order", "each possible order of the transactions contradicts some read"),
     ("internal", "a read contradicts the earlier reads or writes of its own transaction"),

@@ -100,7 +100,7 @@ impl<'a> Sentence<'a> {
         if is_transaction(input) {
             let done = output.filter(|output| is_transaction(output));
             let steps: Vec<&[Value]> = steps(done.unwrap_or(input)).collect();
-            let keys = steps.iter().filter_map(|step| step.get(1)).map(plain).collect();
+            let keys = steps.iter().filter_map(|step| step.get(1)).flat_map(keys_of).map(plain).collect();
             let value = steps.iter().map(|step| step_text(step, done.is_some())).collect::<Vec<_>>().join(", ");
             return Sentence { f, is_transaction: true, keys, value };
         }
@@ -139,10 +139,20 @@ fn steps(transaction: &Value) -> impl Iterator<Item = &[Value]> {
     transaction.as_array().into_iter().flatten().filter_map(|step| step.as_array().map(Vec::as_slice))
 }
 
+/// Returns the key of a step, or the keys of its predicate.
+fn keys_of(subject: &Value) -> &[Value] {
+    subject["keys"].as_array().map_or(std::slice::from_ref(subject), Vec::as_slice)
+}
+
 fn step_text(step: &[Value], is_done: bool) -> String {
-    let words = step.iter().take(2).map(plain).collect::<Vec<_>>().join(" ");
+    let mut words = step.iter().take(2).flat_map(keys_of).map(plain).collect::<Vec<_>>().join(" ");
+    if let Some(length) = step.get(1).and_then(|predicate| predicate.get("length")) {
+        words += &format!(" with length ≥ {length}");
+    }
+    let has_answer =
+        |function: &Value| matches!(function.as_str(), Some("r" | "read" | "select" | "exists" | "delete"));
     match step.get(2) {
-        Some(value) if step[0] != "r" && step[0] != "read" => format!("{words} {}", plain(value)),
+        Some(value) if !has_answer(&step[0]) => format!("{words} {}", plain(value)),
         Some(value) if is_done => format!("{words} → {}", plain(value)),
         _ => words,
     }
@@ -178,6 +188,7 @@ mod tests {
             (sentence.keys.join(" "), sentence.to_string())
         };
         let transaction = json!([["append", "k1", 5], ["r", "k2", null]]);
+        let rows = json!([["select", {"keys": ["k1", "k2"], "length": 2}, null], ["delete", "k3", null]]);
         let done = json!([["append", "k1", 5], ["r", "k2", [1, 2]]]);
         let cases = [
             (told("read", json!(["k7", null]), json!(["k7", 3]), Outcome::Ok), "k7", "read k7 → 3"),
@@ -187,6 +198,7 @@ mod tests {
             (told("cas", json!([3, 4]), json!([3, 4]), Outcome::Ok), "", "cas 3 → 4"),
             (told("generate", Value::Null, json!(9), Outcome::Ok), "", "generate → 9"),
             (told("txn", transaction.clone(), Value::Null, Outcome::Info), "k1 k2", "txn append k1 5, r k2"),
+            (told("txn", rows, Value::Null, Outcome::Info), "k1 k2 k3", "txn select k1 k2 with length ≥ 2, delete k3"),
             (told("txn", transaction, done, Outcome::Ok), "k1 k2", "txn append k1 5, r k2 → [1,2]"),
         ];
         for ((keys, text), expected_keys, expected) in cases {

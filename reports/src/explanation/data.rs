@@ -57,7 +57,8 @@ pub fn written(operation: &Operation) -> Vec<Item<'_>> {
 
 pub fn may_delete(Operation { f, input, outcome, .. }: &Operation, item: &Item<'_>) -> bool {
     let is_deletion = f == "delete" || f == "remove" && is_same(&input[1], item.value);
-    is_deletion && input[0] == *item.key && *outcome != Outcome::Fail
+    let deletes_row = steps(input).into_iter().flatten().any(|step| step[0] == "delete" && step[1] == *item.key);
+    (deletes_row || is_deletion && input[0] == *item.key) && *outcome != Outcome::Fail
 }
 
 /// Returns each key that an operation saw, with its value. A transaction sees a register only before it writes it.
@@ -69,13 +70,18 @@ pub fn seen(operation: &Operation) -> Vec<(&Value, &Value)> {
     if let Some(steps) = steps(&operation.output) {
         let is_own = |at: usize| steps[..at].iter().any(|earlier| earlier[0] == "w" && earlier[1] == steps[at][1]);
         let reads = steps.iter().enumerate().filter(|(at, step)| step[0] == "r" && !is_own(*at));
-        return reads.map(|(_, step)| (&step[1], &step[2])).collect();
+        return reads.map(|(_, step)| (&step[1], &step[2])).chain(steps.iter().flat_map(selected)).collect();
     }
     match operation.f.as_str() {
         "read" if operation.output.is_array() => vec![(&operation.output[0], &operation.output[1])],
         "cas" => vec![(key, &operation.input[1][0])],
         _ => Vec::new(),
     }
+}
+
+/// Returns each row that a `select` returned, with its key.
+fn selected(step: &Value) -> impl Iterator<Item = (&Value, &Value)> {
+    step[1]["keys"].as_array().into_iter().flatten().filter_map(|key| Some((key, step[2].get(key.as_str()?)?)))
 }
 
 /// Returns the value that an operation saw for a key.
