@@ -13,12 +13,12 @@ use whitewater_model::{
     checker::{
         Budget, Verdict,
         replicas::{self, Agreement, Entries, Replica},
-        transactions::judge,
+        transactions::{History, judge},
     },
     exit::Failure,
     memory::{forget_peak, free_bytes, peak_bytes},
     store::read_history,
-    synthetic::{Injection, Recipe, Synthetic},
+    synthetic::{Injection, Recipe, Synthetic, transactions_on_rows},
 };
 
 /// The number of concurrent clients.
@@ -100,7 +100,7 @@ struct Row {
     /// counted.
     operations: usize,
     verdict: Verdict,
-    /// The reason why the verdict is unknown.
+    /// The reason why the verdict is unknown, or what was not examined.
     #[serde(skip_serializing_if = "Option::is_none")]
     reason: Option<String>,
     /// The time of each round.
@@ -125,7 +125,13 @@ pub fn run(options: &CheckOptions) -> Result<Measured, Failure> {
     }
     for &count in options.operations.iter().filter(|count| **count <= TRANSACTIONS_MAX) {
         eprintln!("{count} transactions on lists, keys at a time: {KEYS}");
-        rows.push(measure_transactions(count, options)?);
+        rows.push(measure_transactions("transactions of 1 to 4 on lists, 1 % unknown", transactions, count, options)?);
+        rows.push(measure_transactions(
+            "the same with predicates and deletions",
+            transactions_on_rows,
+            count,
+            options,
+        )?);
         for sort in &coordination::SORTS {
             eprintln!("{count} operations: {}", sort.name);
             rows.push(measure_coordination(sort, count, options)?);
@@ -163,12 +169,23 @@ fn measure(sort: &Sort, operations: u64, options: &CheckOptions) -> Result<Row, 
     Ok(Row { sort: sort.name, keys: sort.keys, operations: judging.operations(), verdict, reason, ms, peak_bytes })
 }
 
-fn measure_transactions(count: u64, options: &CheckOptions) -> Result<Row, Failure> {
+fn measure_transactions(
+    sort: &'static str,
+    generate: fn(TransactionRecipe) -> History,
+    count: u64,
+    options: &CheckOptions,
+) -> Result<Row, Failure> {
     let (clients, seed) = (CLIENTS, options.seed);
     let recipe = TransactionRecipe { transactions: count, keys: KEYS, appends: APPENDS, clients, unknown: 0.01, seed };
-    let history = transactions(recipe);
-    let sort = "transactions of 1 to 4 on lists, 1 % unknown";
-    timed(sort, (KEYS, history.len()), options, || judge(&history, Budget::default()).verdict())
+    let history = generate(recipe);
+    let mut is_incomplete = false;
+    let row = timed(sort, (KEYS, history.len()), options, || {
+        let judgement = judge(&history, Budget::default());
+        is_incomplete = judgement.is_incomplete();
+        judgement.verdict()
+    })?;
+    let reason = "not examined: answers with several explanations (the search needs a larger budget)";
+    Ok(Row { reason: is_incomplete.then(|| reason.to_owned()), ..row })
 }
 
 fn measure_coordination(sort: &coordination::Sort, count: u64, options: &CheckOptions) -> Result<Row, Failure> {
@@ -198,7 +215,7 @@ fn timed(
     sort: &'static str,
     (keys, operations): (u32, usize),
     options: &CheckOptions,
-    judge: impl Fn() -> Verdict,
+    mut judge: impl FnMut() -> Verdict,
 ) -> Result<Row, Failure> {
     let (mut ms, mut verdict) = (Vec::new(), Verdict::Unknown);
     forget_peak().map_err(Failure::trouble)?;
