@@ -28,7 +28,7 @@ const ENGINE: &[(&str, &str)] = &[
 ];
 
 /// The modules of the model that import nothing but each other, and that all others may use.
-const MODEL_HELPERS: &str = "as_text crash log_rules mask nearest shell span statistics words";
+const MODEL_HELPERS: &str = "as_text crash features log_rules mask nearest shell span statistics words";
 
 const MODEL: &[(&str, &str)] = &[
     ("test", ""),

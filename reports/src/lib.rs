@@ -42,6 +42,7 @@ pub mod serve;
 mod service;
 #[doc(hidden)]
 pub mod shrink;
+mod sql_proof;
 mod summary;
 #[doc(hidden)]
 pub mod text;
@@ -130,7 +131,12 @@ pub fn render(dir: &RunDir) -> Result<Rendered, ReportError> {
     let mut run = run::Run::load(dir)?;
     let (pictures, failures) = plots::draw(&run);
     run.notes.extend(failures);
-    html::write(&run, &dir.report())?;
+    let proofs = sql_proof::Proofs::of(&run);
+    html::write(&run, &proofs, &dir.report())?;
+    if !proofs.proofs.is_empty() {
+        let written = write::atomically(&dir.proof(), sql_proof::text(&proofs).as_bytes());
+        written.map_err(|source| ReportError::Write { path: dir.proof(), source })?;
+    }
     junit::write(&run, &dir.junit())?;
     Ok(Rendered { html: dir.report(), junit: dir.junit(), pictures, warnings: run.notes })
 }

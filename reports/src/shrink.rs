@@ -1,7 +1,7 @@
 //! The result of `shrink`, as text and as JSON.
 
 use crate::{
-    text::{duration_of, from_here, plural},
+    text::{duration_of, from_here, listed, plural},
     wrap::beside,
 };
 use serde::Serialize;
@@ -19,7 +19,7 @@ use whitewater_model::{
     store::{RunDir, save_json},
     test::RunSpec,
 };
-use whitewater_search::shrink::{Ending, Shrinking, Shrunk, Symptom};
+use whitewater_search::shrink::{Ending, NeededFeatures, Shrinking, Shrunk, Symptom};
 
 /// The result, as in `shrunk.json` and as `--format json` prints it.
 #[derive(Debug, Serialize)]
@@ -27,6 +27,8 @@ pub struct ShrinkResult {
     version: u32,
     /// The symptom that the schedule still causes.
     pub symptom: Symptom,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    features: Option<NeededFeatures>,
     /// The smallest schedule.
     schedule: Schedule,
     /// The file that contains the schedule.
@@ -84,6 +86,7 @@ impl ShrinkResult {
         let schedule = Schedule { epoch: None, ..Schedule::of(0, &shrunk.scenario.faults, &BTreeMap::new()) };
         ShrinkResult {
             version: 1,
+            features: shrinking.features.clone(),
             schedule,
             schedule_file,
             rate: Estimate::new(shrunk.rate, shrunk.is_fresh),
@@ -144,6 +147,7 @@ impl ShrinkResult {
             false => format!("{}{fresh}{start}", self.rate.rate),
         };
         text += &format!("\n{}", beside("reproduction  ", &rates));
+        text.extend(self.features.as_ref().map(|features| beside("features      ", &needs(features))));
         let search = format!("{} trials in {}; {}", self.trials, duration_of(self.duration.0), self.ending);
         text += &beside("search        ", &search);
         text += &format!("schedule      {}\n", self.schedule_file.display());
@@ -151,6 +155,18 @@ impl ShrinkResult {
             text += &format!("report        {}\n", run.join("report.html").display());
         }
         text + &format!("\nto reproduce it, run\n{}\n", self.reproduce)
+    }
+}
+
+/// Returns words such as `needs the features merge and trigger`.
+pub(crate) fn needs(NeededFeatures { kept, needed }: &NeededFeatures) -> String {
+    let named = |names: &[String]| format!("the feature{} {}", if names.len() == 1 { "" } else { "s" }, listed(names));
+    let others = Vec::from_iter(kept.iter().filter(|name| !needed.contains(name)).cloned());
+    match (needed.is_empty(), others.is_empty()) {
+        (true, true) => "needs no feature".to_owned(),
+        (true, false) => format!("had {}, which it may not need", named(&others)),
+        (false, true) => format!("needs {}", named(needed)),
+        (false, false) => format!("needs {}, and perhaps {}", named(needed), listed(&others)),
     }
 }
 

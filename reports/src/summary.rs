@@ -8,6 +8,7 @@ use crate::{
     headline::{Headline, found, sign},
     lead::Lead,
     outage::Outages,
+    sql_proof,
     text::{at, clip, from_here, plural},
     timeline::Evidence,
     verdict::{self, reason_of},
@@ -18,7 +19,7 @@ use std::{collections::BTreeSet, path::Path};
 use whitewater_engine::runner::is_irrelevant;
 use whitewater_model::{
     checker::{
-        Results, Verdict, Violation, Witness,
+        Results, SituationKind, Verdict, Violation, Witness,
         judge::{ALLOWED, is_judged},
     },
     exit::Exit,
@@ -72,6 +73,9 @@ fn text_of(results: &Results, directory: &Path, is_verbose: bool) -> String {
     let report = from_here(directory).join("report.html").display().to_string();
     let gap = if "report  ".len() + report.chars().count() > COLUMNS { "\n" } else { "  " };
     text.line(&format!("report{gap}{report}"));
+    if sql_proof::is_expected(&run, results) {
+        text.line(&format!("as SQL{gap}{}", from_here(&run.proof()).display()));
+    }
     let again = results.reproduce.trim();
     if exit != Exit::Valid && !again.is_empty() {
         text.line(&format!("\nto reproduce it, run\n{again}"));
@@ -134,6 +138,10 @@ impl Text {
             let parts: Vec<String> = parts.into_iter().filter(|part| !part.is_empty()).collect();
             self.row(if position == 0 { "faults" } else { "" }, &parts.join(" · "));
         }
+        let features = results.coverage.iter().filter(|situation| situation.count > 0).filter_map(|situation| {
+            if let SituationKind::Feature(name) = situation.kind() { Some(name) } else { None }
+        });
+        self.row("features", &Vec::from_iter(features).join(", "));
         self.row("left broken", &left_broken(results.aftermath.as_ref()));
         self.row("operations", &operations(&results.stats, excused_commands(results)));
         self.row("availability", &availability(&results.availability));

@@ -74,6 +74,7 @@ const OPTIONS: &[(&str, &[&str])] = &[
         "Nodes",
         &[
             "variant",
+            "features",
             "network",
             "file_system",
             "election_timeout",

@@ -6,6 +6,7 @@ use crate::assertions::SITUATION as ASSERTION;
 
 const LEADER_CHANGE: &str = "leader changed";
 const LEADER_CHANGE_UNDER_FAULT: &str = "leader changed under a fault";
+const FEATURE: &str = "feature `";
 const SERVED: &str = " served under ";
 const ACROSS_FAULT: &str = "operation across the edge of a ";
 
@@ -19,6 +20,7 @@ pub enum SituationKind<'a> {
     AcrossFault { nemesis: &'a str },
     Assertion { message: &'a str, kind: &'a str },
     Command(&'a str),
+    Feature(&'a str),
     Other(&'a str),
 }
 
@@ -34,6 +36,7 @@ impl<'a> SituationKind<'a> {
             Self::AcrossFault { nemesis } => format!("{ACROSS_FAULT}{nemesis}"),
             Self::Assertion { message, kind } => format!("{ASSERTION}{message}` ({kind})"),
             Self::Command(name) => format!("{}{name}`", Self::COMMAND),
+            Self::Feature(name) => format!("{FEATURE}{name}`"),
             Self::Other(name) => name.to_owned(),
         }
     }
@@ -44,6 +47,8 @@ impl<'a> SituationKind<'a> {
             Self::Assertion { message, kind }
         } else if let Some(command) = between(Self::COMMAND, '`') {
             Self::Command(command)
+        } else if let Some(feature) = between(FEATURE, '`') {
+            Self::Feature(feature)
         } else if let Some((function, nemesis)) = name.split_once(SERVED) {
             Self::Served { function, nemesis }
         } else if let Some(nemesis) = name.strip_prefix(ACROSS_FAULT) {

@@ -17,7 +17,6 @@ pub(crate) mod restarts;
 pub(crate) mod stop;
 mod tail;
 
-pub(crate) use first_start::FailedJob;
 pub(crate) use tail::Tail;
 
 use crate::{

@@ -5,6 +5,7 @@
 pub mod as_text;
 pub mod crash;
 pub mod exit;
+pub mod features;
 pub mod generator;
 pub mod labels;
 pub mod log_rules;

@@ -4,6 +4,7 @@ mod certainty;
 mod directory;
 mod history;
 mod named;
+mod statement;
 mod subject;
 
 pub use certainty::Certainty;
@@ -11,6 +12,8 @@ pub use directory::empty_folder;
 pub use directory::{new_folder, replace_json, reserve, save_json};
 pub use history::HistoryWriter;
 pub use named::{folder_of, missing, read_json};
+#[doc(hidden)]
+pub use statement::{Sender, Statement};
 pub use subject::Subject;
 pub use whitewater_checker::reader::*;
 pub use whitewater_machine::world::OutputStart;
@@ -58,6 +61,16 @@ impl RunDir {
     #[doc(hidden)]
     pub fn retries(&self) -> PathBuf {
         self.0.join("retries.jsonl")
+    }
+    /// Returns the path of the statements that a SQL database has got.
+    #[doc(hidden)]
+    pub fn statements(&self) -> PathBuf {
+        self.0.join("statements.tsv")
+    }
+    /// Returns the path of those of them that prove the violations.
+    #[doc(hidden)]
+    pub fn proof(&self) -> PathBuf {
+        self.0.join("proof.txt")
     }
     /// Returns the path of the schedule: the planned faults and their effects. It is updated during the run.
     pub fn schedule(&self) -> PathBuf {

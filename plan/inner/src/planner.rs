@@ -2,7 +2,7 @@
 
 use crate::{
     Options, TestOptions, commands, config,
-    planning::validated,
+    planning::{binaries, validated},
     reproduce,
     schedule::ScheduleFile,
     system_defaults::{self, SystemDefaults},
@@ -19,7 +19,7 @@ use whitewater_engine::{
 };
 use whitewater_model::{
     shell::quote,
-    test::{Commands, HEALTH, RunSpec, SystemFile},
+    test::{Commands, HEALTH, RunSpec, SystemFile, Test},
 };
 
 /// The settings that the user has chosen, and their system.
@@ -33,6 +33,8 @@ pub struct Planner {
     schedule: Option<ScheduleFile>,
     /// The complete settings of each variant, and of the system without one.
     settings: BTreeMap<Option<String>, Options>,
+    /// The reason for each variant that this machine cannot run.
+    obstacles: BTreeMap<Option<String>, String>,
 }
 
 impl Planner {
@@ -65,7 +67,7 @@ impl Planner {
         chosen.extend(of_user.keys().cloned());
         let named = options.clone().or(&config::completed([&of_user])?).base.system.unwrap_or_default();
         let (system, system_file) = system_file::chosen(&named)?;
-        let defaults = SystemDefaults::of(system_file.as_ref())?;
+        let defaults = SystemDefaults::of_system(&system.spec().name, system_file.as_ref())?;
         let profile = Profile::flags_of(&*system);
         let of_variant = |variant: Option<String>| {
             let of_system = defaults.settings(variant.as_deref());
@@ -78,7 +80,33 @@ impl Planner {
             Ok((variant, settings))
         };
         let settings = defaults.variants().map(Some).chain([None]).map(of_variant).collect::<Result<_, String>>()?;
-        Ok(Planner { system, defaults, chosen, system_file, schedule, settings })
+        let planner = Planner { system, defaults, chosen, system_file, schedule, settings, obstacles: BTreeMap::new() };
+        Ok(Planner { obstacles: planner.find_obstacles(), ..planner })
+    }
+
+    fn find_obstacles(&self) -> BTreeMap<Option<String>, String> {
+        let choices = self.defaults.choices(self.settings().variant.as_deref());
+        let variants = choices.iter().cloned().map(Some).chain(choices.is_empty().then_some(None));
+        let obstacle = |variant: Option<String>| {
+            let binaries = binaries("--binary", &*self.system, self.settings.get(&variant)?.binary.as_ref()?).ok()?;
+            let test = Test { variant, binaries, ..Test::example() };
+            let obstacle = self.system.capabilities().startup.obstacle(&test)?;
+            Some((test.variant, obstacle))
+        };
+        variants.filter_map(obstacle).collect()
+    }
+
+    /// Returns the named variant, or else the one that the seed chooses among those that can run.
+    fn variant(&self, named: Option<&str>, seed: u64) -> Result<Option<String>, String> {
+        let first = self.defaults.variant(named, seed)?;
+        let Some(obstacle) = self.obstacles.get(&first) else { return Ok(first) };
+        let mut others = Vec::from_iter(self.defaults.choices(named).into_iter().map(Some));
+        others.retain(|variant| !self.obstacles.contains_key(variant));
+        let name = first.as_ref().unwrap_or(&self.system.spec().name);
+        others
+            .get(seed as usize % others.len().max(1))
+            .cloned()
+            .ok_or_else(|| format!("{name} cannot run here: {obstacle}"))
     }
 
     /// Returns the settings that hold unless a variant changes them.
@@ -92,7 +120,7 @@ impl Planner {
     /// If a setting is invalid. The error is a sentence that names the option and the nearest valid choice.
     pub fn test(&self, changes: &Options) -> Result<RunSpec, String> {
         let seed = changes.seed.or(self.settings().seed).unwrap_or_else(random_seed);
-        let variant = self.defaults.variant(changes.variant.as_deref().or(self.settings().variant.as_deref()), seed)?;
+        let variant = self.variant(changes.variant.as_deref().or(self.settings().variant.as_deref()), seed)?;
         let settings = changes.with(|base| TestOptions { seed: Some(seed), variant: variant.clone(), ..base });
         let mut settings = settings.or(&self.settings[&variant]);
         if settings.workload.as_deref() == Some(Commands::NAME) {
@@ -178,7 +206,6 @@ mod tests {
     use super::*;
     use std::{collections::BTreeSet, path::Path};
     use toml::Table;
-    use whitewater_model::test::Test;
 
     fn options(words: &str) -> Options {
         Options::parse(words).expect("options of test")
@@ -233,16 +260,26 @@ mod tests {
         std::fs::copy("/bin/true", &driver).expect("a program");
         let scripted =
             options(&format!("--system {} --commands {} --require-assertions", machine.display(), commands.display()));
+        let [sql, plain_sql] =
+            ["merge,trigger", "none"].map(|it| options(&format!("--system postgres --features {it}")));
         let mut names = Table::try_from(&given).expect("settings");
+        names.extend(Table::try_from(&sql).expect("settings"));
         names.extend(Table::try_from(&scripted).expect("settings"));
         names.extend(Table::try_from(&described).expect("settings"));
         let names: BTreeSet<&str> = names.keys().map(String::as_str).collect();
         assert_eq!(names, config::names().collect());
 
         let all = options("--system etcd --nemesis all --upgrade-to etcd=/bin/new");
-        for given in
-            [given, described, scripted, all, options("--nemesis none --upgrade-to whitewater=/bin/new"), options("")]
-        {
+        for given in [
+            given,
+            described,
+            scripted,
+            sql,
+            plain_sql,
+            all,
+            options("--nemesis none --upgrade-to whitewater=/bin/new"),
+            options(""),
+        ] {
             let first = test(&given).expect("a plan");
             let (_, words) = first.reproduce.split_once(" test ").expect("a command");
             let second = test(&options(words)).expect("a plan");

@@ -19,7 +19,7 @@ use whitewater_engine::{
     system::System,
 };
 use whitewater_model::{
-    nearest,
+    features, nearest, seed,
     span::TIME_LIMIT_MAX,
     test::{ANY_READS, Commands, HEALTH, NetworkKind, RunSpec, STALE_READS, StartTime, SystemFile, Test, User},
 };
@@ -36,7 +36,7 @@ pub(crate) fn validated(
     system: &dyn System,
     system_file: Option<SystemFile>,
 ) -> Result<RunSpec, String> {
-    let Options { base: settings } = options;
+    let Options { base: settings, features: named_features } = options;
     let seed = settings.seed.expect(BUILT_IN);
     let election_timeout = settings.election_timeout.expect(BUILT_IN);
     let SpanRange(election_min, election_max) = election_timeout;
@@ -180,7 +180,16 @@ pub(crate) fn validated(
         saves_file_operations: false,
         branch_seed: None,
         has_one_cpu: false,
+        features: Vec::new(),
         branching: None,
+    };
+    let profile = system.profile(&test);
+    if test.consistency.is_none() {
+        test.consistency = profile.promise.and_then(|name| promise::chosen(workload, name).ok());
+    }
+    test.features = match named_features {
+        Some(names) => features::named(&profile.features, &names).map_err(|error| format!("--features: {error}"))?,
+        None => features::draw(&profile.features, &mut seed::rng(seed, "features")),
     };
     let conventions = system.profile(&test).conventions;
     test.adopt(conventions);
@@ -259,7 +268,11 @@ pub fn with_baseline(test: &RunSpec, baseline: &[String]) -> Result<Options, Str
 }
 
 /// Returns the files that an option names as `NAME=PATH`, by the name of the program.
-fn binaries(option: &str, system: &dyn System, named: &[String]) -> Result<BTreeMap<String, PathBuf>, String> {
+pub(crate) fn binaries(
+    option: &str,
+    system: &dyn System,
+    named: &[String],
+) -> Result<BTreeMap<String, PathBuf>, String> {
     let (system, programs) = (&system.spec().name, &system.spec().program_names);
     let binary = |named: &String| {
         let (name, path) = named

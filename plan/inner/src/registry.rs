@@ -22,6 +22,7 @@ use whitewater_model::{
     test::RunSpec,
 };
 use whitewater_systems::{
+    databases::BuiltInFile,
     etcd::{EtcdSystem, EtcdWireSystem},
     nats::NatsSystem,
     raft::{BlackBoxSystem, RaftSystem, WireSystem},
@@ -50,6 +51,8 @@ pub const SYSTEMS: Names = names(&[
     ("redis-sentinel", "Redis with Sentinel, or Valkey (Debian's package redis-server)"),
     ("nats", "NATS JetStream (Debian's package nats-server)"),
     ("zookeeper", "ZooKeeper (Debian's package zookeeper)"),
+    ("postgres", "PostgreSQL, at each isolation level and with replicas (Debian's package postgresql)"),
+    ("mysql", "MySQL or MariaDB, also with Galera (Debian's package mariadb-server)"),
 ]);
 
 pub const WORKLOADS: Names = names(&[
@@ -117,6 +120,10 @@ pub const CHECKERS: Names = names(&[
     ("leases", "a lease does not end early, has one holder, and ends once it is left alone"),
     ("jobs", "each accepted job is delivered until it is acknowledged, and none is invented"),
     ("replicas", "after the faults, nodes at the same revision have the same data"),
+    (
+        "integrity",
+        "the indexes of a SQL table agree with it, untouched rows stay, and the server reports no corruption",
+    ),
     ("write-cycles", "the last values at each node fit an order of the transactions"),
     ("echo", "each text comes back unchanged"),
     ("commands", "no file of --commands fails by itself"),
@@ -316,7 +323,10 @@ pub fn system(name: &str) -> Option<Arc<dyn System>> {
         "redis-sentinel" => Some(Arc::new(RedisSentinelSystem)),
         "nats" => Some(Arc::new(NatsSystem)),
         "zookeeper" => Some(Arc::new(ZooKeeperSystem)),
-        _ => None,
+        _ => {
+            let file = BuiltInFile::find(name)?;
+            Some(Arc::new(file.system(toml::from_str(file.text).expect("a test reads each built-in file"))))
+        }
     }
 }
 
@@ -384,6 +394,16 @@ mod tests {
         assert!(
             WORKLOADS.iter().all(|(name, _)| workload(name, &test).is_some_and(|workload| workload.name() == name))
         );
+    }
+
+    #[test]
+    fn a_copy_of_a_built_in_file_is_a_valid_system_file() {
+        let folder = tempfile::tempdir().expect("a folder");
+        for file in whitewater_systems::databases::FILES {
+            let copy = folder.path().join("copy.toml");
+            std::fs::write(&copy, file.text).expect("a file");
+            assert_eq!(crate::system_file::chosen(&copy.to_string_lossy()).err(), None);
+        }
     }
 
     #[test]

@@ -10,6 +10,7 @@ use node::server::ByteSize;
 use std::{collections::BTreeMap, path::PathBuf, time::Duration};
 use whitewater_engine::nemesis;
 use whitewater_model::{
+    features,
     shell::quote,
     test::{NetworkKind, Pacing, RunSpec, User},
 };
@@ -20,7 +21,7 @@ const ALWAYS: [&str; 3] = ["nodes", "concurrency", "rate"];
 /// Returns the command that repeats a test. It contains every setting that matters, including those from a
 /// configuration file.
 pub fn reproduce(test: &RunSpec, faults: &str) -> String {
-    let defaults = SystemDefaults::of(test.system_file.as_ref()).unwrap_or_default();
+    let defaults = SystemDefaults::of_system(&test.system, test.system_file.as_ref()).unwrap_or_default();
     command(test, faults, |name| defaults.has(test.variant.as_deref(), name))
 }
 
@@ -36,7 +37,12 @@ pub(crate) fn command(test: &RunSpec, faults: &str, is_in_file: impl Fn(&str) ->
     let system = test.system_file.as_ref().map_or(test.system.clone(), |file| file.path.display().to_string());
     // Faults that are given a time do not follow the system.
     let unless = |is_default: bool, ms| if is_default { String::new() } else { time(ms) };
-    let has_fixed_times = system_file::profile(test).is_ok_and(|profile| profile.has_fixed_times);
+    let profile = system_file::profile(test);
+    let has_fixed_times = profile.as_ref().is_ok_and(|profile| profile.has_fixed_times);
+    let features = match test.features.join(",") {
+        names if names.is_empty() && profile.is_ok_and(|it| !it.features.is_empty()) => features::NONE.to_owned(),
+        names => names,
+    };
     let fail_over = (!has_fixed_times).then(|| test.fail_over());
     let unless_usual =
         |name, usual: Duration, ms: u64| (name, unless(usual.as_millis() == ms.into() && !is_in_file(name), ms));
@@ -46,6 +52,7 @@ pub(crate) fn command(test: &RunSpec, faults: &str, is_in_file: impl Fn(&str) ->
         ("system", system),
         ("commands", test.commands.as_ref().map(|it| it.folder.display().to_string()).unwrap_or_default()),
         ("variant", test.variant.clone().unwrap_or_default()),
+        ("features", features),
         ("role", drawn(&test.role)),
         ("process", drawn(&test.process)),
         ("consistency", test.consistency.clone().unwrap_or_default()),

@@ -80,7 +80,9 @@ impl VariantPlanner {
         };
         let reads_anywhere = system.profile(&usual).offers_any_reads;
         let is_promised = |reads| reads == ReadConsistency::Leader || reads_anywhere;
-        let is_fixed = !search::Planner::is_free(&self, "workload") || !usual.has_clients();
+        // The features vary the operations of such a system, and its usual workload has all that they need.
+        let has_features = !system.profile(&usual).features.is_empty();
+        let is_fixed = !search::Planner::is_free(&self, "workload") || !usual.has_clients() || has_features;
         let workloads = match named.or(is_fixed.then_some(&usual.workload)) {
             Some(names) => {
                 names.split(',').map(|name| reads(name).map(|_| name.trim().to_owned())).collect::<Result<_, _>>()?

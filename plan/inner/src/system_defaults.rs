@@ -9,12 +9,16 @@ use whitewater_model::{
     span::Span,
     test::{HEALTH, Maelstrom, SystemFile, TEMPLATES},
 };
-use whitewater_systems::described::Pinned;
+use whitewater_systems::{databases::BuiltInFile, described::Pinned};
 
 /// The settings for which a file can have no default: they decide where the file and its runs are.
 const NOT_IN_FILE: [&str; 2] = ["system", "out"];
 /// The defaults of a machine on which only commands run.
 const WITHOUT_SERVER: &str = "nodes = 1\nnemesis = 'kill,power'";
+/// The defaults of a server that speaks SQL. Several such nodes would not replicate without further settings.
+const WITH_SQL: &str =
+    "nodes = 1\nworkload = 'rows'\nnemesis = 'kill'\nnemesis_interval = '8s'\nnemesis_duration = '1s'";
+const SQL_PROTOCOLS: [&str; 2] = ["postgres", "mysql"];
 const VARIANT: &str = "variant";
 /// The time between two faults for nodes of Maelstrom that state no fail-over, for which a fault could wait.
 const NEMESIS_INTERVAL: &str = "10s";
@@ -27,7 +31,7 @@ pub struct SystemDefaults {
     maelstrom: Option<Maelstrom>,
     node: Table,
     pinned: BTreeMap<String, Pinned>,
-    client: Option<IgnoredAny>,
+    client: Option<Table>,
     http: Option<IgnoredAny>,
 }
 
@@ -38,7 +42,13 @@ struct Variant {
 }
 
 impl SystemDefaults {
-    /// Reads the defaults of a system. A built-in one has none.
+    /// As [`SystemDefaults::of`], also for a built-in system that is a file.
+    pub(crate) fn of_system(name: &str, file: Option<&SystemFile>) -> Result<SystemDefaults, String> {
+        let built_in = BuiltInFile::find(name).map(|it| SystemFile { path: name.into(), text: it.text.to_owned() });
+        SystemDefaults::of(file.or(built_in.as_ref()))
+    }
+
+    /// Reads the defaults in the file of a system.
     ///
     /// # Errors
     /// If a setting is unknown or has a wrong value. The error names the line.
@@ -48,6 +58,8 @@ impl SystemDefaults {
         if let Some(nodes) = &defaults.maelstrom {
             nodes.check().map_err(|(field, sentence)| toml_text::at(text, &["maelstrom", field], &sentence))?;
             defaults.test = of_maelstrom(nodes).into_iter().chain(defaults.test).collect();
+        } else if defaults.speaks_sql() && !defaults.test.contains_key("commands") {
+            defaults.test = toml_text::parse::<Table>(WITH_SQL)?.into_iter().chain(defaults.test).collect();
         } else if !defaults.pinned.is_empty() {
             defaults.use_templates()?;
         } else if !defaults.node.contains_key("command") {
@@ -72,6 +84,11 @@ impl SystemDefaults {
             }
         }
         Ok(defaults)
+    }
+
+    fn speaks_sql(&self) -> bool {
+        let protocol = self.client.as_ref().and_then(|client| client.get("protocol")?.as_str());
+        protocol.is_some_and(|protocol| SQL_PROTOCOLS.contains(&protocol))
     }
 
     /// Makes the test templates in the images the workload, unless the file has one. Several templates become variants,

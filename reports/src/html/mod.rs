@@ -16,6 +16,7 @@ mod path;
 mod proof;
 mod race;
 mod second;
+mod sql;
 mod timeline;
 mod violation;
 
@@ -27,6 +28,7 @@ use crate::{
     output::Output,
     paint::Ink,
     run::Run,
+    sql_proof::Proofs,
     text::{from_here, plural},
     verdict::{self, reason_of},
     violations::title,
@@ -62,8 +64,8 @@ const MOMENTS_NEAR: u64 = 1_000_000;
 ///
 /// # Errors
 /// If the file cannot be written.
-pub fn write(run: &Run, path: &Path) -> Result<(), ReportError> {
-    let page = with_records(run, &moments_of(run), |records| page(run, records));
+pub fn write(run: &Run, proofs: &Proofs<'_>, path: &Path) -> Result<(), ReportError> {
+    let page = with_records(run, &moments_of(run), |records| page(run, proofs, records));
     write::atomically(path, page.into_string().as_bytes())
         .map_err(|source| ReportError::Write { path: path.to_owned(), source })
 }
@@ -84,7 +86,7 @@ fn moments_of(run: &Run) -> Vec<u64> {
     all
 }
 
-fn page(run: &Run, records: &Records) -> Markup {
+fn page(run: &Run, proofs: &Proofs<'_>, records: &Records) -> Markup {
     let has_times = !run.is_timeless();
     let headline = run.results.as_ref().map_or_else(Headline::missing, Headline::new);
     let explanation = Explanation::of(run, &Question::Run, &from_here(run.dir.path()).display().to_string()).ok();
@@ -101,7 +103,7 @@ fn page(run: &Run, records: &Records) -> Markup {
     let nearby = timeline.map_or(&[][..], |it| &it.nearby);
     let happenings = html! { @if has_times { (happenings::section(run, &output, nearby, failure)) } };
     let story = explanation.as_ref().and_then(|it| it.story.as_ref()).map(path::story).unwrap_or_default();
-    let proof = violation::section(run, &headline.reason);
+    let proof = html! { (violation::section(run, &headline.reason)) (sql::section(proofs)) };
     // The proof of a failed program is its message, which the verdict has.
     let has_witness = run.violations().first().is_some_and(|(_, violation)| violation.witness != Witness::None);
     let body = html! {

@@ -2,9 +2,14 @@
 
 use crate::{
     fault_row::named,
+    shrink::needs,
+    sql_proof,
     text::{listed, plural},
 };
-use std::{collections::BTreeSet, path::Path};
+use std::{
+    collections::BTreeSet,
+    path::{Path, PathBuf},
+};
 use whitewater_model::{
     checker::Results,
     labels::NodeLabels,
@@ -87,6 +92,17 @@ impl Member<'_> {
             "{label}: {}",
             if is_alike { "the same message in another context".to_owned() } else { self.headline(search) }
         )
+    }
+
+    /// Only the first case of a finding is shrunk.
+    pub fn features(&self) -> Option<String> {
+        self.finding.features.as_ref().filter(|_| self.position == 0).map(needs)
+    }
+
+    /// Returns the file with the statements that prove it.
+    pub fn proof(&self, search: &Path) -> Option<PathBuf> {
+        let run = self.run(search);
+        sql_proof::is_expected(&run, &read_json(&run.results()).ok()?).then(|| run.proof())
     }
 
     /// Returns words for the faults that had begun before it in its run.

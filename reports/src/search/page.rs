@@ -108,6 +108,8 @@ fn member(member: &Member, folder: &Path) -> Markup {
     let explanation = Explanation::read(&run, &Question::Run, &from_here(run.path()).display().to_string());
     html! {
         @if let Some(faults) = member.faults(folder) { p { "It happened " (prose(&faults)) "." } }
+        @if let Some(features) = member.features() { p { "It " (features) "." } }
+        @if member.proof(folder).is_some() { p { a href={ (link) "/run/proof.txt" } { "The proof as SQL" } } }
         @if let Ok(explained) = &explanation { dl.terms {
             @if let Some(violation) = &explained.violation { (explanation::circumstances(violation)) }
             (explanation::causes(explained))

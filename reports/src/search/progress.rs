@@ -44,12 +44,18 @@ impl Progress {
         // More time would not help with points that the options rule out.
         let ruled_out = state.points_ruled_out();
         let none = Points::default();
+        let features = &coverage.features;
         let mut shares = vec![
             Share {
                 open: faults().filter(|tally| tally.worked == 0 && !tally.is_hopeless()).count(),
                 ..Share::new("kinds of faults", faults().filter(|tally| tally.worked > 0).count(), faults().len())
             },
             of_points("crash points", if ruled_out.is_some() { &none } else { &coverage.points }),
+            Share::new(
+                "pairs of features",
+                features.tested_pairs().min(features.possible_pairs),
+                features.possible_pairs,
+            ),
             of_points("kinds of messages", &coverage.messages),
             Share::new(
                 "scenarios",

@@ -86,6 +86,8 @@ fn entry(Entry { first, others }: &Entry, folder: &Path, is_verbose: bool) -> St
     let sign = format!("{} {:<2} ", if first.finding.is_accepted { '–' } else { '✗' }, first.finding.number);
     let mut text = format!("\n{}", beside(&sign, &first.headline(folder)));
     text.extend(first.faults(folder).map(indented));
+    text.extend(first.features().map(indented));
+    text.extend(first.proof(folder).map(|file| format!("     as SQL: {}\n", from_here(&file).display())));
     text.extend(is_verbose.then(|| details(first)));
     if !first.finding.is_accepted {
         let lead = Lead::read(&first.run(folder));

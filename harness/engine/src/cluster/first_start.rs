@@ -1,7 +1,12 @@
 //! The first start of the nodes, in the order that their roles demand, and the jobs that run during it.
 
 use super::{Cluster, POLL};
-use crate::{future::within, span::Span, system::Condition, world::WorldError};
+use crate::{
+    future::within,
+    span::Span,
+    system::{Condition, WrongSetup},
+    world::WorldError,
+};
 use futures_util::future::try_join_all;
 use std::{collections::BTreeMap, io, net::IpAddr, time::Duration};
 use tokio::sync::watch;
@@ -13,22 +18,6 @@ const JOB_PAUSE: Duration = Duration::from_millis(500);
 type Stages = watch::Sender<BTreeMap<String, Condition>>;
 /// Gets the name of each node that is ready, or whose job is complete.
 type Tell<'a> = &'a (dyn Fn(&str) + Sync);
-
-/// A mistake in the set-up, because no fault has come before it.
-#[derive(Debug, thiserror::Error)]
-#[error("the job `{role}` {failure}; its last words:\n{output}")]
-pub(crate) struct FailedJob {
-    role: String,
-    failure: String,
-    output: String,
-}
-
-impl FailedJob {
-    pub fn of(error: &WorldError) -> Option<&FailedJob> {
-        let WorldError::Unprepared(error) = error else { return None };
-        error.get_ref()?.downcast_ref()
-    }
-}
 
 impl Cluster {
     /// Starts the processes of all nodes for the first time.
@@ -136,7 +125,7 @@ impl Cluster {
             pid = self.restart(node)?;
         };
         let (role, output) = (self.test.role_name(node).to_owned(), self.last_output(node));
-        Err(WorldError::Unprepared(io::Error::other(FailedJob { role, failure, output })))
+        Err(WorldError::Unprepared(WrongSetup::error(format!("the job `{role}` {failure}; its last words:\n{output}"))))
     }
 
     async fn prepare(&self, limit: Duration) -> Result<(), WorldError> {

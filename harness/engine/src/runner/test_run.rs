@@ -17,7 +17,7 @@ use super::{
 use crate::{
     checker::{Results, judge::message},
     client::Endpoint,
-    cluster::{Cluster, FailedJob},
+    cluster::Cluster,
     disk::NodeDisk,
     exit::Exit,
     machine,
@@ -25,7 +25,7 @@ use crate::{
     net::{ProxyCost, measure_cost},
     points::Recorder,
     store::RunDir,
-    system::{LogRules, System},
+    system::{LogRules, System, WrongSetup},
     test::{KeepData, NetworkKind, Pacing, RunSpec},
     verdict::{Evidence, Harm, Trouble},
     warnings,
@@ -191,8 +191,10 @@ fn keeps_data(test: &RunSpec, results: Option<&Results>) -> bool {
 }
 
 fn not_started(error: WorldError) -> RunError {
-    if let Some(job) = FailedJob::of(&error) {
-        return RunError::Refused(job.to_string());
+    if let WorldError::Unprepared(cause) = &error
+        && let Some(mistake) = WrongSetup::of(cause)
+    {
+        return RunError::Refused(mistake.to_string());
     }
     match error.cannot_start() {
         Some(mistake) => RunError::Refused(mistake.to_string()),
@@ -294,7 +296,13 @@ impl TestRun<'_> {
         if self.cluster.mistake().await.is_some() {
             return Ok(());
         }
-        self.recover(clients, worked, progress).await
+        let recovery = Box::pin(self.recover(clients, worked, progress));
+        let Some(auditor) = self.auditor() else { return recovery.await };
+        tokio::select! {
+            biased;
+            never = auditor.accompany_recovery() => match never {},
+            recovered = recovery => recovered,
+        }
     }
 
     pub(super) async fn interrupted_for(&self, duration: Duration) {

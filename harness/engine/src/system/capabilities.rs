@@ -1,18 +1,19 @@
 //! The optional parts of a system.
 
-use super::{BoxFuture, DataFiles, InnerFaults, LogRules, Membership, NodeSpec, StatusPoller};
+use super::{Auditor, BoxFuture, DataFiles, InnerFaults, LogRules, Membership, NodeSpec, StatusPoller};
 use crate::{
     checker::{CheckResult, replicas::Dump},
     client::Endpoint,
     launch::FailedStarts,
     net::Post,
-    test::RunSpec,
+    test::{RunSpec, Test},
 };
 use std::{
     io,
     net::SocketAddr,
     path::{Path, PathBuf},
     process::Command,
+    sync::Arc,
     time::Duration,
 };
 
@@ -49,6 +50,11 @@ impl Default for Capabilities<'_> {
 
 /// A system whose start takes more than one command for each node.
 pub trait Startup: Sync {
+    /// Returns why this machine cannot run the variant of a test with its programs. It may start a process.
+    fn obstacle(&self, _test: &Test) -> Option<String> {
+        None
+    }
+
     /// Takes the handle with which clients reach nodes on pipes, before the first one starts.
     fn use_pipes(&self, _post: Post) {}
 
@@ -67,6 +73,21 @@ pub trait Startup: Sync {
     /// table. It is repeated until it succeeds, or fails with [`io::ErrorKind::InvalidInput`].
     fn prepare(&self, _nodes: &[Endpoint]) -> BoxFuture<'static, io::Result<()>> {
         Box::pin(async { Ok(()) })
+    }
+}
+
+/// A mistake of the user that shows during the first start. No fault has come before it.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub struct WrongSetup(String);
+
+impl WrongSetup {
+    pub fn error(sentence: String) -> io::Error {
+        io::Error::new(io::ErrorKind::InvalidInput, WrongSetup(sentence))
+    }
+
+    pub(crate) fn of(error: &io::Error) -> Option<&WrongSetup> {
+        error.get_ref()?.downcast_ref()
     }
 }
 
@@ -92,6 +113,11 @@ pub trait Inspector: Sync {
 
     /// Reads a node's own copy of the data, if it has one that can be read. The caller limits the time.
     fn dump(&self, _node: &NodeSpec) -> Option<BoxFuture<'static, io::Result<Dump>>> {
+        None
+    }
+
+    /// Returns the auditor of a cluster that has started, if the system has one.
+    fn auditor(&self) -> Option<Arc<dyn Auditor>> {
         None
     }
 

@@ -1,6 +1,7 @@
 //! The interface to a system under test: how its nodes are started and queried.
 
 mod action;
+mod auditor;
 mod capabilities;
 mod command_rules;
 pub mod crash_point;
@@ -18,7 +19,8 @@ pub use crate::{
     test::{NodeSpec, PeerSpec},
 };
 pub use action::{Action, ActionTarget};
-pub use capabilities::{Capabilities, Inspector, Operator, Startup, UserPrograms};
+pub use auditor::{Audit, Auditor, Damage, Excuse};
+pub use capabilities::{Capabilities, Inspector, Operator, Startup, UserPrograms, WrongSetup};
 pub use command_rules::{CommandRules, Endings};
 pub use data_files::DataFiles;
 pub use inner_fault::{InnerFault, InnerFaults, InnerRequest, Loss, NodePart};

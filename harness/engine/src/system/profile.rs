@@ -3,6 +3,7 @@
 use super::System;
 use crate::test::{Conventions, NetworkKind, RaftSettings, RunSpec, Test};
 use std::time::Duration;
+use whitewater_model::features::Feature;
 
 /// The least time that nodes get for their first start, unless the system states a limit.
 const START_LIMIT_MIN: Duration = Duration::from_secs(20);
@@ -63,6 +64,9 @@ pub struct Profile {
     pub offers_stale_reads: bool,
     /// Whether clients can read at any node, and the system promises something about those reads.
     pub offers_any_reads: bool,
+    /// The promise for transactions that holds unless the user names one.
+    pub promise: Option<&'static str>,
+    pub features: Vec<Feature>,
 
     /// How long a fail-over may take: the time from the loss of a leader until a connected majority serves again.
     /// Availability is judged by it.
@@ -118,6 +122,8 @@ impl Profile {
             reads_at_every_node: false,
             offers_stale_reads: true,
             offers_any_reads: false,
+            promise: None,
+            features: Vec::new(),
             fail_over,
             states_fail_over: true,
             has_fixed_times: false,

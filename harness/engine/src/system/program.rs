@@ -28,7 +28,17 @@ impl Program {
         }
         let path = env::var_os("PATH").unwrap_or_default();
         let folders = env::split_paths(&path).chain(SERVER_FOLDERS.map(PathBuf::from));
-        folders.map(|folder| folder.join(self.name)).find(|file| file.is_file())
+        folders.map(|folder| folder.join(self.name)).find(|file| file.is_file()).or_else(|| self.newest_version())
+    }
+
+    /// Debian keeps the versions of some packages side by side, as `/usr/lib/PACKAGE/VERSION/bin`.
+    fn newest_version(&self) -> Option<PathBuf> {
+        let folders = PathBuf::from("/usr/lib").join(self.package).read_dir().ok()?.flatten();
+        let versions = folders.filter_map(|folder| {
+            let version: u32 = folder.file_name().to_str()?.parse().ok()?;
+            Some((version, folder.path().join("bin").join(self.name)))
+        });
+        versions.filter(|(_, file)| file.is_file()).max().map(|(_, file)| file)
     }
 
     /// Returns the version that the program prints. A file that cannot be executed, such as a Java archive, has it in its

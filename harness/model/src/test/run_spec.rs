@@ -24,6 +24,9 @@ pub struct RunSpec {
     /// Whether the programs of a simulation may use only one CPU. Their runtimes then make fewer system calls.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_one_cpu: bool,
+    /// The names of the [features](crate::features) that the run uses, in alphabetical order.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub features: Vec<String>,
     /// Allows a simulation to use checkpoints. It is no input of the simulation, and `None` is a cold start.
     #[serde(skip)]
     pub branching: Option<Branching>,

@@ -55,6 +55,7 @@ pub const PROCESSES: &str = "processes";
 pub const NETWORK: &str = "network";
 pub const LOGS: &str = "logs";
 pub const OWN_CHECK: &str = "own-check";
+pub const INTEGRITY: &str = "integrity";
 
 /// All that decides the verdict of a run, as `evidence.json` has it.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

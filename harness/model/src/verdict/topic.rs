@@ -38,6 +38,11 @@ pub enum Topic {
     UncheckedJob { role: String },
     UnusedCommands { files: Vec<String> },
     OneTemplate { templates: Vec<String> },
+    FailedFeature { feature: String },
+    InternalError,
+    ExcusedDamage,
+    LastAudit,
+    UnsavedStatements,
     // Only stored files have such a topic. It is shown and counted, and decides nothing.
     Retired { sentence: String },
 }
@@ -115,6 +120,11 @@ impl fmt::Display for Topic {
                 &format!("a run has only one of the test templates {}; --variant chooses it", templates.join(", "))
             }
             Topic::HealthAfterDamage => "a service stayed unhealthy, which damage that was not undone may explain",
+            Topic::FailedFeature { feature } => &format!("the server refused the feature {feature}"),
+            Topic::InternalError => "the server reported an internal error, which proves no damage",
+            Topic::ExcusedDamage => "damage to the table does not count, because a fault may explain it",
+            Topic::LastAudit => "the table and its indexes were not audited after the faults",
+            Topic::UnsavedStatements => "not all statements were saved",
             Topic::Retired { sentence } => sentence,
         };
         f.write_str(sentence)

@@ -145,6 +145,10 @@ impl Search<'_> {
             Some(TriageStep::EndAttempt(number, attempt)) => {
                 self.end_attempt((number, attempt.clone()), violations, run)?
             }
+            Some(TriageStep::EndFeatures(number)) => {
+                let is_judged = shown.obstacle.is_none() || !violations.is_empty();
+                self.end_features(number, is_judged.then_some(&proposal.test), violations, run)?;
+            }
             Some(TriageStep::EndReplay(number)) => {
                 self.note(violations, run)?;
                 limits = self.end_replay(number, limits, run, &mut shown)?;

@@ -51,6 +51,9 @@ impl Space {
         let workload = self.workloads.iter().find(|name| *name == WORKLOAD_FOR_POINTS && self.has_points());
         let workload = workload.or(plain.workload.as_ref()).cloned();
         let mut trial = self.trial(Settings { workload, time_limit: Some(length), rate, ..plain })?;
+        if self.is_free("features") {
+            trial.test.features.clear();
+        }
         // The trial may be too short for each function, and no verdict rests on it.
         trial.test.functions.clear();
         Ok(trial)

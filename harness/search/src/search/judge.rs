@@ -76,6 +76,7 @@ pub(super) enum TriageStep<'a> {
     EndConfirmation { state: &'a FailedState, has_failed: bool },
     EndControl(&'a Control),
     EndAttempt(u32, &'a Attempt),
+    EndFeatures(u32),
     EndReplay(u32),
     StopShrinking(u32),
 }
@@ -166,10 +167,13 @@ fn triage_step<'a>(task: &'a Task, facts: &Facts<'_>, shown: &Shown, judged: &Ju
         }
         Task::Control(control) if shown.obstacle.is_none() => Some(TriageStep::EndControl(control)),
         // The share has run out. An interrupted trial neither rules out its faults nor can be repeated exactly.
-        Task::Attempt(number, _) if matches!(shown.obstacle, Some((Undecided::Interrupted, _))) => {
+        Task::Attempt(number, _) | Task::Features(number)
+            if matches!(shown.obstacle, Some((Undecided::Interrupted, _))) =>
+        {
             Some(TriageStep::StopShrinking(*number))
         }
         Task::Attempt(number, attempt) if facts.stop.is_none() => Some(TriageStep::EndAttempt(*number, attempt)),
+        Task::Features(number) if facts.stop.is_none() => Some(TriageStep::EndFeatures(*number)),
         Task::Replay { number, .. } => Some(TriageStep::EndReplay(*number)),
         _ => None,
     }

@@ -141,6 +141,9 @@ impl<'a> Search<'a> {
         for space in &self.variants.spaces {
             space.kinds.iter().for_each(|kind| _ = state.coverage.faults.entry(kind.full_name()).or_default());
             space.workloads.iter().for_each(|name| _ = state.coverage.workloads.entry(name.clone()).or_default());
+            if space.is_free("features") {
+                state.coverage.features.list(&space.profile.features);
+            }
             space.action_names().for_each(|name| _ = state.coverage.actions.entry(name).or_default());
             space.usual.variant.iter().for_each(|name| _ = state.variants.entry(name.clone()).or_default());
         }

@@ -73,6 +73,9 @@ impl Scheduler {
         for (turn, at) in order.iter().enumerate() {
             let slot = &mut self.slots[*at];
             let Some(mut trial) = slot.source.propose(draw, &mut self.corpus)? else { continue };
+            if trial.prefix_ns.is_none() && draw.space.has_features() && draw.space.is_free("features") {
+                trial.test.features = draw.state.choose_features(draw.space, draw.seed);
+            }
             equip(&mut trial.test, &trial.faults);
             draw.make_cheaper(&mut trial);
             let starts = &mut self.corpus.starts;

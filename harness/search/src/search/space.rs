@@ -54,13 +54,18 @@ impl Space {
         }
         let mut kinds = kinds(&usual, &*system, !planner.is_free("nemesis"))?;
         kinds.retain(|kind| kind.needs != Need::Rate || planner.is_free("rate") || !planner.is_free("nemesis"));
-        let settings = usual.with(|base| Test {
+        let mut settings = usual.with(|base| Test {
             seed: 0,
             out: PathBuf::new(),
             reproduce: String::new(),
             fail_fast: false,
             ..base
         });
+        if planner.is_free("features") && !system.profile(&usual).features.is_empty() {
+            // They follow from the seed.
+            settings.features.clear();
+            settings.stated_conventions = None;
+        }
         let names = Vec::from_iter(kinds.iter().map(|kind| kind.name));
         let mut id = seed::derive(0, &format!("{:?} {workloads:?} {names:?}", settings.base));
         // Stored searches have this ID, so a new setting must not change it while it has its default.
@@ -87,6 +92,10 @@ impl Space {
 
     pub(super) fn is_free(&self, setting: &str) -> bool {
         self.planner.is_free(setting)
+    }
+
+    pub(super) fn has_features(&self) -> bool {
+        !self.profile.features.is_empty()
     }
 
     pub(super) fn chosen_length(&self) -> Option<Duration> {

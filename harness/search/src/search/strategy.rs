@@ -288,7 +288,7 @@ impl Strategy for Search<'_> {
         self.budget.deadline(match trial.task {
             _ if trial.branch.is_some() => self.budget.left() + OVERTIME + trial.expected * COLD_FACTOR,
             // The share has the expected time of the trial in reserve.
-            Task::Attempt(..) => trial.expected + self.share_left(),
+            Task::Attempt(..) | Task::Features(_) => trial.expected + self.share_left(),
             _ => self.budget.left() + OVERTIME,
         })
     }

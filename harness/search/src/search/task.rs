@@ -17,6 +17,8 @@ pub(super) enum Task {
     Longer(String),
     /// To shrink or to replay the finding with this number.
     Attempt(u32, Attempt),
+    /// To try the finding with this number with other features.
+    Features(u32),
     /// To replay an accepted symptom without the nemeses of its entries.
     Control(Box<Control>),
     /// To replay the unconfirmed limit with this number.
@@ -34,7 +36,7 @@ impl Task {
             }
             Task::Control(control) => control.is_bearable(),
             Task::Longer(_) | Task::Confirm(_) => true,
-            Task::Attempt(..) | Task::Replay { .. } => false,
+            Task::Attempt(..) | Task::Features(_) | Task::Replay { .. } => false,
         }
     }
 
@@ -61,6 +63,6 @@ impl Task {
 
     /// Returns whether the trial counts against the share of triage.
     pub fn is_refining(&self) -> bool {
-        matches!(self, Task::Attempt(..) | Task::Control(_) | Task::Replay { .. })
+        matches!(self, Task::Attempt(..) | Task::Features(_) | Task::Control(_) | Task::Replay { .. })
     }
 }

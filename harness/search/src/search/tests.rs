@@ -273,7 +273,7 @@ fn two_symptoms_of_a_finding_have_two_names() {
     let mut state = Stored::of("", &[with(&[LOST])]).state();
     let mut missed = state.findings[0].first().clone();
     missed.identity = Identity::WrongAnswer { class: WrongAnswer::Missed };
-    assert_eq!(state.note(missed, None, 0.0), (1, Some(1)));
+    assert_eq!(state.note(missed, &[], None, 0.0), (1, Some(1)));
     let finding = &state.findings[0];
     assert_ne!(finding.name_of(&finding.cases[0]), finding.name_of(&finding.cases[1]));
 }
@@ -287,7 +287,7 @@ fn an_entry_for_stale_answers_does_not_accept_one_that_may_be_lost() {
     let missed = Observed { identity: Identity::WrongAnswer { class: WrongAnswer::Missed }, ..stale.clone() };
     let accepts = |state: &State| [&stale, &missed].map(|it| accepted(&entries(&state.findings)).unwrap().covers(it));
     assert_eq!(accepts(&state), [true, false]);
-    state.note(missed.clone(), None, 0.0);
+    state.note(missed.clone(), &[], None, 0.0);
     assert_eq!(accepts(&state), [true, true]);
 }
 

@@ -21,6 +21,8 @@ pub const SIMULATING_MIN: Duration = Duration::from_secs(60);
 const PROBE_MAX: Duration = Duration::from_secs(40);
 /// The last of so many parts of the budget has real trials, if it lasts for [`SIMULATING_MIN`] or more.
 const PARTS: u32 = 5;
+/// A system with features begins with real trials, and has simulations in the last part if that lasts so long.
+const LATE_SIMULATING_MIN: Duration = Duration::from_secs(120);
 
 /// Two simulations of one trial.
 struct Probe {
@@ -121,11 +123,15 @@ impl<'a> Search<'a> {
             self.say(if self.is_simulating() { "the trials are deterministic" } else { "the trials are real" });
             return self.explore(series);
         };
+        let is_real_first = given.first().has_features() && !self.budget.counts_trials();
+        if is_real_first && !self.explore_really_first(series)? {
+            return Ok(());
+        }
         let beside = series.beside().map_err(Failure::machine)?;
         self.comparison = Some(Comparison::new(beside, given.first().usual.network));
         self.state.real_because = self.probe(simulated, series)?;
         if self.state.real_because.is_none() {
-            let real = if budget / PARTS >= SIMULATING_MIN && !self.budget.counts_trials() {
+            let real = if budget / PARTS >= SIMULATING_MIN && !self.budget.counts_trials() && !is_real_first {
                 budget / PARTS
             } else {
                 Duration::ZERO
@@ -146,6 +152,17 @@ impl<'a> Search<'a> {
         let reason = self.state.real_because.as_ref().map(|reason| format!(", because {reason}"));
         self.say(&format!("the trials are real{}", reason.as_deref().unwrap_or(" from now on")));
         self.explore(series)
+    }
+
+    /// The bugs of features need many operations, which cost a simulation several times as much. Returns whether time is left.
+    fn explore_really_first(&mut self, series: &mut Series) -> Result<bool, Failure> {
+        let late = Some(self.budget.total() / PARTS).filter(|late| *late >= LATE_SIMULATING_MIN);
+        let last = late.map(|late| format!(", except in the last {}", whole_seconds(late))).unwrap_or_default();
+        self.say(&format!("the trials are real{last}; --deterministic changes that"));
+        self.budget.reserved = late.unwrap_or_default();
+        self.explore(series)?;
+        self.budget.reserved = Duration::ZERO;
+        Ok(late.is_some() && !self.is_ended())
     }
 
     fn probe(&mut self, simulated: &'a Variants, series: &mut Series) -> Result<Option<String>, Failure> {

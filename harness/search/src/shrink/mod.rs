@@ -9,7 +9,8 @@
 //! 3. Shorten the time, and then reduce the nodes, the clients and the operations (and with them the keys).
 //! 4. Try the smallest scenario again, so that its rate comes from trials that had no influence on choosing it.
 //!
-//! If the run has paused threads inside of their code, `pauses.rs` reduces these pauses first.
+//! If the run has paused threads inside of their code, `pauses.rs` reduces these pauses first. If it has features,
+//! `features.rs` comes before that.
 //!
 //! Each candidate is tried until [`Sequential`] decides whether it shows the violation about as often as the scenario
 //! from which it was made, or at most a quarter as often. A single lucky trial is not enough. A short run with few
@@ -24,6 +25,7 @@
 
 mod candidate;
 pub(crate) mod cut;
+pub(crate) mod features;
 mod needed;
 #[allow(clippy::disallowed_methods)]
 mod pause_trials;
@@ -40,6 +42,7 @@ mod trial;
 mod trials;
 
 pub use crate::symptom::{RECOVERY, Symptom};
+pub use features::NeededFeatures;
 pub use needed::NeededFaults;
 pub use pause_trials::Controls;
 pub use run::Shrinking;

@@ -1,8 +1,8 @@
 //! Shrinks a recorded run: chooses the symptoms and the starts, and keeps a run of the result.
 
 use super::{
-    Controls, Ending, RECOVERY, Scenario, Settings, Shrunk, Symptom, Tempo, pause_trials::PauseTrials, pauses, shrink,
-    trials::Trials,
+    Controls, Ending, NeededFeatures, RECOVERY, Scenario, Settings, Shrunk, Symptom, Tempo, TrialRunner,
+    features::FeatureReduction, pause_trials::PauseTrials, pauses, shrink, trials::Trials,
 };
 use crate::{
     checker::Results,
@@ -26,6 +26,8 @@ const BUDGET: Duration = Duration::from_secs(120);
 
 /// The greatest share of the budget for reducing pauses.
 const PAUSES_SHARE: f64 = 0.8;
+/// The same for removing features.
+const FEATURES_SHARE: f64 = 0.6;
 
 /// The shrinking of a recorded run.
 #[derive(Clone)]
@@ -36,6 +38,8 @@ pub struct Shrinking {
     pub budget: Duration,
     /// The number of trials that run at the same time, or `None` if the cost of a cluster has to be measured first.
     pub jobs: Option<usize>,
+    /// The result for the features, if the run has any.
+    pub features: Option<NeededFeatures>,
     /// Only violations of the same bug count, also among the wanted symptoms.
     bug: Accusation,
     starts: Vec<Scenario>,
@@ -75,7 +79,16 @@ impl Shrinking {
         let each = if !test.deterministic && test.rate.is_some_and(|rate| rate <= CALM) { 2 } else { 1 };
         let jobs = (profile.is_light || test.deterministic).then(|| JOBS_MAX.min(each * parallel::threads()));
         let budget = Tempo::of(test.fail_over()).scaled(BUDGET);
-        Ok(Shrinking { starts: starts(&test, faults, seen_ns), test, wanted, bug, budget, jobs, seen_ns })
+        Ok(Shrinking {
+            starts: starts(&test, faults, seen_ns),
+            test,
+            wanted,
+            bug,
+            budget,
+            jobs,
+            seen_ns,
+            features: None,
+        })
     }
 
     /// Returns the scenario of the recorded run.
@@ -128,11 +141,16 @@ impl Shrinking {
     /// If a trial cannot be run, or the folder cannot be changed.
     pub fn run(&mut self, folder: &Path, series: Series, tell_failure: fn(&str)) -> Result<Found, Failure> {
         let mut trials = self.trials(folder, series, tell_failure);
-        let Some((mut shrunk, replay)) = trials.confirmed(|trials| self.reduce(trials), |shrunk| &shrunk.scenario)?
+        let (spent, count) = self.remove_features(&mut trials)?;
+        let budget = self.budget.saturating_sub(spent);
+        let Some((mut shrunk, replay)) =
+            trials.confirmed(|trials| self.reduce(trials, budget), |shrunk| &shrunk.scenario)?
         else {
             fs::remove_dir_all(folder).map_err(Failure::trouble)?;
             return Ok(Err(trials.failures.into_values().collect()));
         };
+        shrunk.spent += spent;
+        shrunk.trials += count;
         // The search takes any trial that does not begin for an interruption.
         if shrunk.ending == Ending::Interrupted && !trials.replays.series.is_interrupted() {
             shrunk.ending = Ending::Budget;
@@ -146,17 +164,44 @@ impl Shrinking {
         Ok(Ok((shrunk, run)))
     }
 
-    fn reduce(&self, trials: &mut Trials) -> Result<Option<Shrunk>, Failure> {
+    /// Returns the time and the number of its trials.
+    fn remove_features(&mut self, trials: &mut Trials) -> Result<(Duration, u32), Failure> {
+        let mut reduction = FeatureReduction::new(&self.test.features);
+        let mut spent = Duration::ZERO;
+        while let Some(features) = reduction.next().filter(|_| spent < self.budget.mul_f64(FEATURES_SHARE)) {
+            trials.test.features.clone_from(&features);
+            trials.test.fail_fast |= !self.test.deterministic;
+            let batch = trials.try_out(self.whole(), 1)?;
+            spent += batch.cost;
+            if batch.trials.is_empty() {
+                break;
+            }
+            let shown = trials.shown.pop().map(|(_, replay)| replay.proposal.test.clone());
+            let sign = if shown.is_some() { '✓' } else { '·' };
+            let names = if features.is_empty() { "no feature".to_owned() } else { features.join(", ") };
+            trials.replays.series.host.say(&format!("{:>7.1} s  {sign} with {names}", spent.as_secs_f64()));
+            if let (true, Some(test)) = (reduction.end(&features, shown.is_some()), shown) {
+                (self.test.seed, self.test.branch_seed) = (test.seed, test.branch_seed);
+                self.test.features = features;
+            }
+            self.features = Some(reduction.result());
+        }
+        trials.test = self.test.clone();
+        trials.tried.clear();
+        trials.misses.clear();
+        Ok((spent, reduction.trials() as u32))
+    }
+
+    fn reduce(&self, trials: &mut Trials, budget: Duration) -> Result<Option<Shrunk>, Failure> {
         let mut starts = self.starts.clone();
-        let mut settings =
-            Settings { budget: self.budget, side_by_side: self.jobs.unwrap_or(JOBS_MAX), seen_ns: self.seen_ns };
+        let mut settings = Settings { budget, side_by_side: self.jobs.unwrap_or(JOBS_MAX), seen_ns: self.seen_ns };
         if pauses::has_pauses(self.whole()) {
-            let mut replays = PauseTrials::new(trials, self.budget.mul_f64(PAUSES_SHARE));
+            let mut replays = PauseTrials::new(trials, budget.mul_f64(PAUSES_SHARE));
             if let Some(reduced) = pauses::reduce(self.whole(), &mut replays)? {
                 starts = vec![reduced.scenario];
                 settings.seen_ns = None;
             }
-            settings.budget = self.budget.saturating_sub(replays.spent());
+            settings.budget = budget.saturating_sub(replays.spent());
         }
         shrink(&starts, &self.wanted, settings, trials)
     }

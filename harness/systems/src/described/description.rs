@@ -1,7 +1,8 @@
 //! The file that describes a system, as data.
 
 use super::{
-    command::CommandLine, http::Api, image::Pinned, lifecycle, mount::MountSource, ready::Ready, template::Template,
+    command::CommandLine, http::Api, image::Pinned, lifecycle, mount::MountSource, ready::Ready, sql::SqlAccess,
+    template::Template,
 };
 use crate::{
     nearest::find_named,
@@ -27,6 +28,7 @@ use std::{
     path::PathBuf,
     sync::Arc,
 };
+use whitewater_sql::{Dialect, Login};
 
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, remote = "Self")]
@@ -111,6 +113,8 @@ pub struct ClusterDescription {
     pub value_bytes_max: Option<u64>,
     #[serde(default)]
     pub(super) long_numbers: bool,
+    /// Fails if this machine cannot run a variant.
+    pub(super) requires: Option<CommandLine>,
 }
 
 /// How the files of `--commands` run.
@@ -323,14 +327,17 @@ pub enum Access {
     Http(Arc<Api>),
     /// A program of the user (see [`crate::protocol::program`]).
     Program(CommandLine),
-    /// A protocol that Whitewater speaks, at this port.
-    Protocol(Protocol, u16),
+    /// The protocol of Redis, at this port.
+    Redis(u16),
+    Sql(Arc<SqlAccess>),
 }
 
 #[derive(Clone, Copy, Debug, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Protocol {
+enum Protocol {
     Redis,
+    Postgres,
+    Mysql,
 }
 
 /// The fields of [`ClientDescription`] as the file contains them.
@@ -343,13 +350,52 @@ struct ClientTable {
     #[serde(default)]
     reuse: bool,
     operations: Option<Vec<OperationName>>,
+    user: Option<String>,
+    password: Option<String>,
+    database: Option<String>,
+    isolation: Option<Template>,
+    subscribe: Option<Template>,
+}
+
+impl ClientTable {
+    fn sql(self, dialect: Dialect) -> Result<ClientDescription, &'static str> {
+        if self.command.is_some() || self.operations.is_some() || self.reuse {
+            return Err("a client that speaks SQL has no `command`, `operations` or `reuse`");
+        }
+        let user = self.user.unwrap_or_else(|| dialect.usual_user().to_owned());
+        let database = self.database.or_else(|| (dialect == Dialect::Postgres).then(|| user.clone()));
+        let database = database.ok_or("`database` is missing; clients create their table there")?;
+        let access = SqlAccess {
+            dialect,
+            port: self.port.unwrap_or(dialect.usual_port()),
+            login: Login { user, password: self.password.unwrap_or_default(), database },
+            isolation: self.isolation,
+            subscribe: self.subscribe,
+        };
+        Ok(ClientDescription { access: Access::Sql(Arc::new(access)), operations: None, reuse: false })
+    }
+
+    fn has_sql_key(&self) -> bool {
+        let has_login = self.user.is_some() || self.password.is_some() || self.database.is_some();
+        has_login || self.isolation.is_some() || self.subscribe.is_some()
+    }
 }
 
 impl TryFrom<ClientTable> for ClientDescription {
     type Error = &'static str;
 
     fn try_from(table: ClientTable) -> Result<ClientDescription, &'static str> {
-        let ClientTable { command, protocol, port, operations, reuse } = table;
+        match table.protocol {
+            Some(Protocol::Postgres) => return table.sql(Dialect::Postgres),
+            Some(Protocol::Mysql) => return table.sql(Dialect::Mysql),
+            _ if table.has_sql_key() => {
+                return Err(
+                    "`user`, `password`, `database`, `isolation` and `subscribe` need the `protocol` postgres or mysql",
+                );
+            }
+            _ => {}
+        }
+        let ClientTable { command, protocol, port, operations, reuse, .. } = table;
         if reuse && command.is_none() {
             return Err("`reuse` is only for a client with a `command`");
         }
@@ -360,7 +406,7 @@ impl TryFrom<ClientTable> for ClientDescription {
                 );
             }
             (Some(command), None, None) => Access::Program(command),
-            (None, Some(protocol), Some(port)) => Access::Protocol(protocol, port),
+            (None, Some(_), Some(port)) => Access::Redis(port),
             (None, Some(_), None) => return Err("`port` is missing; it is the port at which nodes speak `protocol`"),
             _ => return Err("a client has either a `command`, or a `protocol` and a `port`"),
         };

@@ -16,6 +16,11 @@ impl Node {
             let errand = self.errand("digest", command, &self.values);
             return Some(Box::pin(async move { Ok(of_bytes(&errand.run_for_bytes(limit).await?)) }));
         }
+        if let Some(database) = self.database.clone() {
+            let servers = database.servers();
+            let own = servers.iter().find(|server| server.name == self.name && servers.len() > 1 && self.has_load)?;
+            return Some(database.dump(own.clone()));
+        }
         let failed = |error| io::Error::other(format!("the request `dump` has failed: {error}"));
         match &client.access {
             _ if !self.is_of_first_role || !client.offers("dump") => None,
@@ -27,7 +32,7 @@ impl Node {
                 let mut client = self.http_client(api, self.control_values(), &self.control_spec());
                 Some(Box::pin(async move { client.dump(Instant::now() + limit).await.map(of_answer).map_err(failed) }))
             }
-            Access::Protocol(..) | Access::None => None,
+            Access::Redis(_) | Access::Sql(_) | Access::None => None,
         }
     }
 }

@@ -17,6 +17,9 @@ impl Description {
             self.client = ClientDescription { access: Access::Http(Arc::new(api)), operations, reuse: false };
         }
         self.apply_images();
+        if matches!(self.client.access, Access::Sql(_)) && self.node.ready == Ready::Missing {
+            self.node.ready = Ready::Sql;
+        }
         let needs_server =
             !matches!(self.client.access, Access::None) || self.node.ready != Ready::Missing || !self.roles.is_empty();
         self.has_server = needs_server || self.node.command != CommandLine::default();

@@ -33,6 +33,9 @@ impl Description {
         self.check_lifecycles()?;
         self.check_variants()?;
         self.check_layouts()?;
+        self.check_sql()?;
+        let mut required = self.cluster.requires.iter().flat_map(CommandLine::templates);
+        required.try_for_each(|word| self.check_text_of_variant(&["cluster", "requires"], word))?;
         // The time to recover is twice that of a fail-over, and may be a day.
         let limits = Duration::from_millis(1)..=Duration::from_secs(12 * 3600);
         for (field, time) in [("fail_over", self.node.fail_over), ("start_limit", self.node.start_limit)] {
@@ -47,7 +50,7 @@ impl Description {
             return mistake(&["node", "digest"], "the client has the operation `dump`, too; keep one of the two");
         }
         if let Some(name) = ["leader", "dump"].into_iter().find(|name| self.client.offers(name))
-            && matches!(self.client.access, Access::Protocol(..))
+            && matches!(self.client.access, Access::Redis(_))
         {
             return mistake(
                 &["client", "operations"],
@@ -180,6 +183,14 @@ impl Description {
 
     fn check_command(&self, path: &[&str], command: &CommandLine) -> Result<(), Mistake> {
         command.templates().iter().try_for_each(|word| self.check_text(path, word))
+    }
+
+    /// Checks a text that is filled before there is any node.
+    pub(super) fn check_text_of_variant(&self, path: &[&str], text: &Template) -> Result<(), Mistake> {
+        match text.placeholders().find(|name| !name.starts_with("variant:")) {
+            Some(name) => mistake(path, format!("`{{{name}}}`: only the placeholders of variants work here")),
+            None => self.check_text(path, text),
+        }
     }
 
     fn check_text(&self, path: &[&str], text: &Template) -> Result<(), Mistake> {

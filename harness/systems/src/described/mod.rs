@@ -17,6 +17,7 @@ mod probe;
 mod ready;
 mod redis;
 mod spec;
+mod sql;
 mod start;
 mod template;
 mod verdict;
@@ -38,20 +39,20 @@ use crate::{
     span::Span,
     store::RunDir,
     system::{
-        BoxFuture, Capabilities, Change, Inspector, Joining, LogRules, Membership, NodeSpec, NodeStatus, Operator,
-        Profile, Startup, StatusPoller, System, SystemSpec, UserPrograms,
+        Auditor, BoxFuture, Capabilities, Change, Inspector, Joining, LogRules, Membership, NodeSpec, NodeStatus,
+        Operator, Profile, Program, Startup, StatusPoller, System, SystemSpec, UserPrograms,
     },
     test::{RaftSettings, RunSpec, Test},
     view,
 };
 use command::CommandLine;
-use description::{Access, NodeDescription, Protocol};
+use description::{Access, NodeDescription};
 use log::Log;
 use node::{LeaderPoller, LeaderSource, Node};
 use ready::Ready;
 use start::{Start, command_of};
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     io,
     net::SocketAddr,
     path::{Path, PathBuf},
@@ -63,6 +64,7 @@ use std::{
     time::Duration,
 };
 use template::Values;
+use whitewater_sql::{Database, Server};
 
 /// How long a change of leader may take if the description does not say it. Most systems need less.
 const FAIL_OVER: Duration = Duration::from_secs(10);
@@ -95,6 +97,38 @@ impl DescribedSystem {
         }
     }
 
+    /// Lets the commands name installed programs, which need not be in the `PATH`.
+    pub(crate) fn with_programs(mut self, programs: &'static [Program]) -> DescribedSystem {
+        self.spec.programs = programs;
+        self.spec.program_names = programs.iter().map(|program| program.name.to_owned()).collect();
+        self
+    }
+
+    /// Returns the files that replace words of the commands.
+    fn binaries(&self, test: &Test) -> BTreeMap<String, PathBuf> {
+        let installed = self.spec.programs.iter().filter_map(|it| Some((it.name.to_owned(), it.path(test)?)));
+        installed.chain(test.binaries.clone()).collect()
+    }
+
+    /// Returns the database of the run in which a node starts, if the client speaks SQL.
+    fn database_for(&self, test: &RunSpec, spec: &NodeSpec, patience: Duration) -> Option<Arc<Database>> {
+        let run = RunDir::of_node_data(&spec.data);
+        let database = match self.node(|known| known.client_log.0 == run.client_log()) {
+            Ok(node) => node.database.clone()?,
+            Err(_) => {
+                Arc::new(Database::new(self.description.sql_settings(test.variant.as_deref())?, test, &run, patience))
+            }
+        };
+        let has_clients =
+            test.role_of(&spec.name).is_none_or(|role| role.has_clients) && test.node_names().contains(&spec.name);
+        database.note_start(has_clients.then(|| Server { name: spec.name.clone(), host: spec.control.ip() }));
+        Some(database)
+    }
+
+    fn database(&self) -> Option<Arc<Database>> {
+        lock(&self.nodes).last()?.database.clone()
+    }
+
     fn start<'a>(&'a self, test: &'a Test, node: &'a NodeSpec) -> Start<'a> {
         let role = test.role_of(&node.name).map(|role| role.name.as_str());
         let founder = role.and_then(|role| test.nodes_of(role)).unwrap_or_else(|| test.node_names());
@@ -103,7 +137,7 @@ impl DescribedSystem {
             values: Values::new(node, test, &self.description),
             folder: &self.folder,
             data: &node.data,
-            binaries: &test.binaries,
+            binaries: self.binaries(test),
             is_first: founder.first() == Some(&node.name),
             joins: node.joins,
         }
@@ -128,7 +162,7 @@ impl DescribedSystem {
             (Some(command), _) => Some(LeaderSource::Command(command.clone())),
             (None, Access::Program(command)) => Some(LeaderSource::Client(command.clone())),
             (None, Access::Http(api)) => Some(LeaderSource::Http(Arc::clone(api))),
-            (None, Access::Protocol(..) | Access::None) => None,
+            (None, Access::Redis(_) | Access::Sql(_) | Access::None) => None,
         }
     }
 }
@@ -174,7 +208,7 @@ impl System for DescribedSystem {
             let nodes = test.nodes_of(role).unwrap_or_else(|| test.node_names());
             conventions.host_names.extend(nodes.into_iter().zip(described.host_names.clone()));
         }
-        Profile {
+        let profile = Profile {
             conventions,
             has_server,
             has_client: !matches!(self.description.client.access, Access::None),
@@ -192,7 +226,8 @@ impl System for DescribedSystem {
             short_timeout: fail_over / 5,
             // All nodes use the same ports.
             ..sandboxed.starting_within(node.start_limit.or(of_images).map(|Span(limit)| limit))
-        }
+        };
+        self.description.with_sql(profile, test)
     }
 
     fn command(&self, test: &RunSpec, spec: &NodeSpec) -> Command {
@@ -222,6 +257,8 @@ impl System for DescribedSystem {
             client_start_limit: Duration::from_millis(test.recovery_ms).max(2 * profile.fail_over),
             command_limit: profile.start_limit,
             questions: former.map(|former| former.questions.after_restart()).unwrap_or_default(),
+            database: self.database_for(test, spec, profile.start_limit),
+            has_load: test.has_clients(),
         };
         let mut nodes = lock(&self.nodes);
         nodes.retain(|known| known.name != spec.name);
@@ -249,7 +286,8 @@ impl System for DescribedSystem {
                 Box::new(node.http_client(api, node.values.clone(), &spec))
             }
             Access::None => unreachable!("a system without a client offers no operation"),
-            Access::Protocol(Protocol::Redis, port) => {
+            Access::Sql(_) => self.database().expect("clients use nodes that were started").client(spec),
+            Access::Redis(port) => {
                 let others = home.as_ref().map(|node| node.others(&spec)).unwrap_or_default();
                 let host_names = home.map(|node| node.host_names.clone()).unwrap_or_default();
                 redis::client(*port, spec, &others, host_names, mapping)
@@ -259,11 +297,14 @@ impl System for DescribedSystem {
 
     fn offers(&self, kind: OperationKind, function: &str) -> bool {
         let client = &self.description.client;
+        if matches!(client.access, Access::Sql(_)) {
+            return kind.data() == DataType::ListAppend;
+        }
         if kind == OperationKind::Rows {
             return matches!(client.access, Access::Program(_)) && client.offers(function) && client.offers(ROWS);
         }
         let OperationKind::Data(data) = kind else {
-            let is_known = !matches!(client.access, Access::Protocol(..)) || StandardMapping::supports(kind);
+            let is_known = !matches!(client.access, Access::Redis(_)) || StandardMapping::supports(kind);
             return is_known && client.offers(function);
         };
         match &client.operations {
@@ -300,14 +341,37 @@ impl Startup for DescribedSystem {
     }
 
     fn prepare(&self, nodes: &[Endpoint]) -> BoxFuture<'static, io::Result<()>> {
-        let Some(command) = &self.description.cluster.setup else { return Box::pin(async { Ok(()) }) };
-        let done = run(self.node(|node| node.name == nodes[0].name), "setup", command, Vec::new());
+        let database = self.database();
+        // The database may need several attempts, and the command must not run again then.
+        let is_due = database.is_none() || self.awaits_setup.load(Relaxed);
+        let command = self.description.cluster.setup.as_ref().filter(|_| is_due);
+        let done =
+            command.map(|command| run(self.node(|node| node.name == nodes[0].name), "setup", command, Vec::new()));
         let awaits_setup = Arc::clone(&self.awaits_setup);
         Box::pin(async move {
-            done.await.map_err(|error| io::Error::new(io::ErrorKind::InvalidInput, error))?;
-            awaits_setup.store(false, Relaxed);
-            Ok(())
+            if let Some(done) = done {
+                done.await.map_err(|error| io::Error::new(io::ErrorKind::InvalidInput, error))?;
+                awaits_setup.store(false, Relaxed);
+            }
+            match database {
+                Some(database) => database.prepare().await,
+                None => Ok(()),
+            }
         })
+    }
+
+    fn obstacle(&self, test: &Test) -> Option<String> {
+        let command = self.description.cluster.requires.as_ref()?.with(&self.binaries(test));
+        let values = Values::of_variant(&self.description, test.variant.as_deref());
+        let (program, arguments) = command.words(&values, &self.folder);
+        match Command::new(&program).args(arguments).current_dir(&self.folder).output() {
+            Ok(output) if output.status.success() => None,
+            Ok(output) => {
+                let said = command::last_lines(&[output.stderr, output.stdout].concat()).pop();
+                Some(said.unwrap_or_else(|| format!("the command `requires` has failed ({})", output.status)))
+            }
+            Err(error) => Some(format!("the command `requires` cannot run {program}: {error}")),
+        }
     }
 }
 
@@ -333,6 +397,10 @@ impl Inspector for DescribedSystem {
 
     fn dump(&self, spec: &NodeSpec) -> Option<BoxFuture<'static, io::Result<Dump>>> {
         self.node(|node| node.name == spec.name).ok()?.dump(&self.description.client)
+    }
+
+    fn auditor(&self) -> Option<Arc<dyn Auditor>> {
+        Some(self.database()?)
     }
 
     fn has_announced_stop(&self, rules: &LogRules, name: &str, last_output: &str) -> bool {

@@ -38,6 +38,7 @@ use tokio::{
     sync::Mutex,
     time::{Instant, sleep, timeout_at},
 };
+use whitewater_sql::Database;
 
 /// The least and the longest pause before a command `ready` is repeated.
 const READY_PAUSE_MIN: Duration = Duration::from_millis(100);
@@ -67,6 +68,10 @@ pub struct Node {
     /// How long a command that concerns the node may take.
     pub command_limit: Duration,
     pub questions: Questions,
+    /// All nodes of a run share it.
+    pub database: Option<Arc<Database>>,
+    /// Whether the workload consists of the requests of clients.
+    pub has_load: bool,
 }
 
 /// The state of the questions that programs answer.
@@ -192,7 +197,8 @@ impl Node {
             Ready::Http(port, path) => http::get((host, *port).into(), path, false).await.map(drop),
             Ready::Log(text) if self.log.contains(text)? => Ok(()),
             Ready::Log(_) => Err(io::Error::other("the node has not printed this text")),
-            Ready::Command(_) if self.questions.is_ready.load(Relaxed) => Ok(()),
+            Ready::Command(_) | Ready::Sql if self.questions.is_ready.load(Relaxed) => Ok(()),
+            Ready::Sql => self.check_sql().await,
             Ready::Command(command) => {
                 let errand = self.ready_errand(command);
                 let limit = self.command_limit;
@@ -208,9 +214,18 @@ impl Node {
         }
     }
 
+    async fn check_sql(&self) -> io::Result<()> {
+        self.database.as_ref().ok_or(io::ErrorKind::Unsupported)?.check_ready(self.control.ip()).await?;
+        self.questions.is_ready.store(true, Relaxed);
+        Ok(())
+    }
+
     /// Runs the check `ready`, even if it has succeeded before. The caller limits the time.
     pub async fn check_health(&self) -> io::Result<()> {
         let ready = &self.description.ready;
+        if *ready == Ready::Sql {
+            return self.check_sql().await;
+        }
         let Ready::Command(command) = ready else {
             return self
                 .check_ready(Duration::ZERO)

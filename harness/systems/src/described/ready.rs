@@ -20,6 +20,8 @@ pub enum Ready {
     Log(String),
     /// This command has succeeded since the node was started.
     Command(CommandLine),
+    /// The node has answered a statement since it was started. It is the default if the client speaks SQL.
+    Sql,
 }
 
 impl TryFrom<Either<CommandLine, String>> for Ready {
@@ -53,6 +55,7 @@ impl fmt::Display for Ready {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Ready::Missing => f.write_str("missing"),
+            Ready::Sql => f.write_str("a SQL statement"),
             Ready::Running => f.write_str("running"),
             Ready::Tcp(port) => write!(f, "tcp:{port}"),
             Ready::Http(port, path) => write!(f, "http:{port}{path}"),

@@ -1,7 +1,7 @@
 //! The facts that follow from a description.
 
 use super::{
-    description::{Description, NodeDescription},
+    description::{Access, Description, NodeDescription},
     ready::Ready,
 };
 use crate::{
@@ -70,6 +70,8 @@ fn starts_unaided(description: &Description) -> bool {
         let needs_wait = node.dependency || node.job || !node.depends_on.is_empty() || node.ready == Ready::Running;
         node.setup.is_none() && node.first_command.is_none() && !needs_wait
     };
-    let has_setup = cluster.setup.is_some() || cluster.setup_complete == Some(true);
+    let has_setup = cluster.setup.is_some()
+        || cluster.setup_complete == Some(true)
+        || matches!(description.client.access, Access::Sql(_));
     *has_server && !has_setup && description.nodes().all(is_plain)
 }

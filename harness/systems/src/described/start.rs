@@ -23,7 +23,7 @@ pub struct Start<'a> {
     /// The node's data folder.
     pub data: &'a Path,
     /// The files that replace words of the commands.
-    pub binaries: &'a BTreeMap<String, PathBuf>,
+    pub binaries: BTreeMap<String, PathBuf>,
     /// Whether the node is the first one of its role.
     pub is_first: bool,
     /// Whether the node was added to the members.
@@ -82,7 +82,7 @@ impl Start<'_> {
     }
 
     fn words(&self, command: &CommandLine) -> (String, Vec<String>) {
-        command.with(self.binaries).words(&self.values, self.description.folder(self.folder))
+        command.with(&self.binaries).words(&self.values, self.description.folder(self.folder))
     }
 
     /// Returns a command as a line of a shell script.
@@ -145,7 +145,15 @@ mod tests {
         };
         let values = Values::new(&spec, &Test::example(), &description);
         let folder = data.parent().expect("a folder");
-        let start = Start { description: &description.node, values, folder, data, binaries, is_first, joins: false };
+        let start = Start {
+            description: &description.node,
+            values,
+            folder,
+            data,
+            binaries: binaries.clone(),
+            is_first,
+            joins: false,
+        };
         let output = start.main().output().expect("it starts");
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
         String::from_utf8(output.stdout).expect("text")

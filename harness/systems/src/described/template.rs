@@ -155,12 +155,14 @@ impl Values {
             }
         }
         values.extend(OF_FIRST.map(str::to_owned).into_iter().zip(identity(all[0].0, all[0].1)));
-        let variant = test.variant.as_ref().and_then(|name| description.variants.get(name));
-        for (name, value) in variant.iter().flat_map(|variant| &variant.values) {
-            values.insert(format!("variant:{name}"), value.clone());
-        }
+        values.extend(Values::of_variant(description, test.variant.as_deref()).0);
         let data = view::data(node.client.ip()).as_ref().unwrap_or(&node.data).display().to_string();
         Values(values).with([("data", data)])
+    }
+
+    pub fn of_variant(description: &Description, variant: Option<&str>) -> Values {
+        let values = variant.and_then(|name| description.variants.get(name)).into_iter().flat_map(|it| &it.values);
+        Values(values.map(|(name, value)| (format!("variant:{name}"), value.clone())).collect())
     }
 
     pub fn get(&self, placeholder: &str) -> &str {

@@ -17,9 +17,14 @@ pub struct Options {
     #[command(flatten)]
     #[serde(flatten, skip_deserializing)]
     pub base: TestOptions,
+    /// The forms of statements, the schema and the maintenance of a SQL database, separated by commas, or `none` [default: the
+    /// seed chooses a few]
+    #[arg(long, value_name = "NAMES", value_delimiter = ',')]
+    #[serde(deserialize_with = "base::name_list")]
+    pub features: Option<Vec<String>>,
 }
 
-for_all_settings! { Options with base: }
+for_all_settings! { Options with base: features }
 
 impl Options {
     /// Leaves out all options that [`TestOptions`] lacks. To change those of a user, use [`Options::with`].

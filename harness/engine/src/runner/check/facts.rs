@@ -15,7 +15,7 @@ use crate::{
         workload::{actors::CommandEnds, early::EarlyStop},
     },
     store::{Recorded, RunDir},
-    system::{LogRules, Profile},
+    system::{Audit, LogRules, Profile},
     test::RunSpec,
     verdict::{Gap, Judged, Retry, Trouble},
     world::UnexpectedExit,
@@ -69,6 +69,7 @@ pub(crate) struct Facts {
     /// See [`crate::verdict::Evidence::failed_start`].
     pub(crate) failed_start: Option<(u64, Option<MissingModule>)>,
     pub(crate) assertions: Assertions,
+    pub(crate) audit: Option<Audit>,
     pub(crate) raft_messages: Option<CheckResult>,
     pub(crate) log_rules: LogRules,
     pub(crate) clock: Clock,

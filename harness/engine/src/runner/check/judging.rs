@@ -1,6 +1,8 @@
 //! Runs all checks on the facts of a run, and collects their evidence. [`crate::verdict`] turns that into the verdict.
 
-use super::{assertions, crashes, facts::Facts, gaps, logs, network, record::of_history, requested, traffic, warnings};
+use super::{
+    assertions, crashes, facts::Facts, gaps, integrity, logs, network, record::of_history, requested, traffic, warnings,
+};
 use crate::{
     checker::{
         self, AvailabilityRule, Budget, CheckResult, Checker, ElectionsRule, Record, Results, Situation, Stats,
@@ -9,7 +11,7 @@ use crate::{
     runner::workload::{actors::kind_of, early, roles::ReportedElections, traces::Traces},
     store::RunDir,
     test::{Commands, HEALTH, Test},
-    verdict::{Accusation, Evidence, Judged, LOGS, NETWORK, OWN_CHECK, PROCESSES, RECORD},
+    verdict::{Accusation, Evidence, INTEGRITY, Judged, LOGS, NETWORK, OWN_CHECK, PROCESSES, RECORD},
     workload::Workload,
 };
 use std::{collections::BTreeMap, time::Duration};
@@ -156,9 +158,14 @@ fn check_programs(facts: &Facts, record: &Record, evidence: &mut Evidence) -> BT
         let reason = "the machine has no server, and the output of commands is not searched";
         Judged { result: judged.result.not_judged_unless(facts.profile.has_server, reason), ..judged }
     });
+    let integrity = facts
+        .audit
+        .as_ref()
+        .map(|audit| integrity::judge(audit, &facts.sources.test, &record.faults, &mut evidence.gaps));
     let all = [
         (PROCESSES, Some(crashes::judge(&facts.node_ends, facts.clock))),
         (LOGS, logs),
+        (INTEGRITY, integrity),
         (HEALTH, facts.progress.health.clone()),
         (checker::replicas::NAME, facts.progress.replicas.clone().map(Judged::from)),
         (OWN_CHECK, facts.progress.own_check.clone().map(Judged::of_own_check)),
@@ -173,6 +180,7 @@ fn coverage(facts: &Facts, record: &Record) -> Vec<Situation> {
     let mut coverage = Vec::from_iter(leaders.into_iter().flat_map(|leaders| leaders.situations(&record.faults)));
     coverage.extend(kind_of(&facts.sources.test).coverage(record));
     coverage.extend(facts.assertions.situations());
+    coverage.extend(facts.audit.iter().flat_map(|audit| audit.situations.clone()));
     coverage
 }
 

@@ -7,6 +7,7 @@ pub(super) mod exit;
 pub(super) mod facts;
 pub(super) mod fail_over;
 pub(super) mod gaps;
+pub(super) mod integrity;
 pub(super) mod judging;
 pub(super) mod logs;
 pub(super) mod messages;
@@ -111,6 +112,7 @@ impl TestRun<'_> {
             command_ends: self.actors.ends(),
             failed_start: self.cluster.failed_start_after_fault().map(|(time, module)| (clock.time(time), module)),
             assertions,
+            audit: self.auditor().map(|auditor| auditor.so_far()),
             raft_messages: raft_messages::judge(self.cluster, clock, &mut progress.gaps).await,
             log_rules: self.system.spec().log_rules.clone(),
             clock,

@@ -10,14 +10,14 @@ use crate::{
     lock,
     runner::{
         Clients, Clock,
-        check::{assertions, judging, logs, raft_messages, record::of_test},
+        check::{assertions, integrity, judging, logs, raft_messages, record::of_test},
         test_run::TestRun,
         watch::FaultLog,
     },
     store::RunDir,
     system::LogRules,
     test::Test,
-    verdict::{Evidence, Gap, GapKind, LOGS, PROCESSES, Weight},
+    verdict::{Evidence, Gap, GapKind, INTEGRITY, LOGS, PROCESSES, Weight},
 };
 use std::{
     collections::BTreeSet,
@@ -98,13 +98,13 @@ impl TestRun<'_> {
         let found = tokio::select! {
             biased;
             found = self.await_in_prefix(clients, log) => found,
-            found = self.await_report(clients.clock) => found,
+            found = self.await_report(clients.clock, log) => found,
         };
         EarlyStop { time: clients.clock.now(), found }
     }
 
     /// Waits for a violation of the checks that keep up with the run by themselves.
-    async fn await_report(&self, clock: Clock) -> Found {
+    async fn await_report(&self, clock: Clock, log: &FaultLog<'_>) -> Found {
         loop {
             sleep(PAUSE_MIN).await;
             if let Some(summary) = raft_messages::failure(self.cluster, clock) {
@@ -112,6 +112,11 @@ impl TestRun<'_> {
             }
             if let Some(summary) = assertions::failure(self.cluster, clock) {
                 return Found { checker: crate::checker::assertions::NAME, summary };
+            }
+            if let Some(summary) =
+                self.auditor().and_then(|it| integrity::failure(it.so_far(), self.test, &log.known()))
+            {
+                return Found { checker: INTEGRITY, summary };
             }
             if let Some(exit) = self.cluster.unexpected_exits().iter().find(|exit| !exit.is_from_outside()) {
                 return Found { checker: PROCESSES, summary: exit.summary() };

@@ -204,6 +204,7 @@ impl TestRun<'_> {
             }
             pending::<Result<Infallible, RunError>>().await
         };
+        let audits = self.auditor().map_or_else(|| Box::pin(pending()) as _, |auditor| auditor.accompany_load(epoch));
         let mut seen = Vec::new();
         let ((worked, healing), faults, end, cued) = tokio::select! {
             all = async { tokio::join!(work, hurt, end, cued) } => all,
@@ -211,6 +212,7 @@ impl TestRun<'_> {
             never = sightings::note(cluster, clock, log, &mut seen) => match never {},
             never = progress.load.measure(clock), if !self.test.deterministic => match never {},
             never = progress.digests.follow(cluster, self.workload.kind(), log) => match never {},
+            never = audits => match never {},
             never = early => match never {},
             Err(error) = launch => return Err(error),
             gone = self.folders.gone() => return Err(gone),

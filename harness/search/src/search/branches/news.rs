@@ -38,8 +38,9 @@ impl Search<'_> {
         let decisions = judge(task, &facts);
         let (limits, excused): (Vec<&Observed>, Vec<_>) =
             decisions.limits.iter().partition(|limit| task.is_bearable() || limit.symptom.checker == RECOVERY);
-        let violations = decisions.violations.iter().filter(|it| self.state.is_new(it));
-        let limits = limits.into_iter().filter(|it| self.state.is_new(it) || !self.is_known(it));
+        let violations = decisions.violations.iter().filter(|it| self.state.is_new(it, &proposal.test.features));
+        let limits =
+            limits.into_iter().filter(|it| self.state.is_new(it, &proposal.test.features) || !self.is_known(it));
         let new = Vec::from_iter(violations.chain(limits));
         if let Some(open) = new.iter().find(|observed| !self.accepted.covers(observed)) {
             return Some(News::Failure(open.summary.clone()));

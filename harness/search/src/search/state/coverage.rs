@@ -1,5 +1,6 @@
 //! Counts the faults and workloads that a search has tried, and the situations that its trials have reached.
 
+use super::features::FeatureCoverage;
 use crate::search::{Moments, Points};
 use crate::{
     checker::Results,
@@ -36,6 +37,9 @@ pub struct Coverage {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub scenarios: BTreeMap<String, u64>,
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "FeatureCoverage::is_empty")]
+    pub features: FeatureCoverage,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -87,6 +91,7 @@ impl Coverage {
                 self.actions.entry(action.to_owned()).or_default().add(has_worked(fault));
             }
         }
+        self.features.add_trial(results);
         for situation in &results.coverage {
             let first = self.situations.entry(situation.name.clone()).or_default();
             *first = first.or((situation.count > 0).then_some(now_s));
@@ -108,6 +113,7 @@ impl Coverage {
         for (name, trials) in other.scenarios {
             *self.scenarios.entry(name).or_default() += trials;
         }
+        self.features.merge(other.features);
         self.moments.merge(other.moments);
         self.points.merge(Vec::from(other.points));
         self.messages.merge(Vec::from(other.messages));

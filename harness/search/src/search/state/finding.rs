@@ -3,7 +3,7 @@
 use crate::{
     exit::Exit,
     search::{Identity, Observed, Signature},
-    shrink::Symptom,
+    shrink::{NeededFeatures, Symptom},
     statistics::Rate,
     store::{RunDir, read_json},
     verdict::{Accusation, Evidence},
@@ -40,6 +40,10 @@ pub struct Finding {
     #[doc(hidden)]
     #[serde(default)]
     pub repeats_branch: bool,
+    /// `None` if its first trial had no features.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub features: Option<NeededFeatures>,
     pub is_shrunk: bool,
     /// Whether all of its symptoms are accepted.
     pub is_accepted: bool,
@@ -88,6 +92,7 @@ impl Finding {
             source: None,
             replays: None,
             repeats_branch: false,
+            features: None,
             is_shrunk: observed.signature.nemeses.is_empty(),
             is_accepted: false,
             faults: 0,
@@ -99,6 +104,17 @@ impl Finding {
 
     pub fn first(&self) -> &Observed {
         &self.cases[0].observed
+    }
+
+    pub(in crate::search) fn can_show_with(&self, features: &[String]) -> bool {
+        self.features.as_ref().is_none_or(|own| own.are_among(features))
+    }
+
+    /// Returns whether the other finding may have the same cause.
+    pub(in crate::search) fn explains(&self, other: &Finding) -> bool {
+        let fits =
+            |one: &Finding, other: &Finding| one.can_show_with(other.features.as_ref().map_or(&[], |it| &it.kept));
+        self.first().explains(other.first()) && fits(self, other) && fits(other, self)
     }
 
     /// Returns the symptom of a case under the nemeses that the finding needs.

@@ -7,6 +7,7 @@ mod branching;
 mod checkpoint;
 mod coverage;
 mod earlier;
+mod features;
 mod finding;
 mod gaps;
 mod merge;
@@ -35,6 +36,7 @@ use super::{
 use crate::{
     exit::Exit,
     series::Slice,
+    shrink::NeededFeatures,
     span::Span,
     store::{read_json, replace_json},
     test::RunSpec,
@@ -250,29 +252,40 @@ impl State {
     }
 
     /// Returns the position of the finding to which a violation belongs.
-    fn position_of(&self, observed: &Observed) -> Option<usize> {
+    fn position_of(&self, observed: &Observed, features: &[String]) -> Option<usize> {
         // Until a finding is shrunk, any of its nemeses may be the cause.
         let is_open = |it: &Finding| {
             let has_common = !it.first().signature.nemeses.is_disjoint(&observed.signature.nemeses);
             !it.is_shrunk && !it.is_accepted && it.first().identity.is_shown_by(&observed.identity) && has_common
         };
         let findings = &self.findings;
-        let explains = |it: &Finding| it.first().explains(observed);
+        let explains = |it: &Finding| it.first().explains(observed) && it.can_show_with(features);
         let known = findings.iter().position(|it| explains(it) && it.position(observed).is_some());
         known.or_else(|| findings.iter().position(explains)).or_else(|| findings.iter().position(is_open))
     }
 
     /// Returns whether a violation would be a new finding, or a new symptom of one.
-    pub(super) fn is_new(&self, observed: &Observed) -> bool {
-        self.position_of(observed).is_none_or(|position| self.findings[position].position(observed).is_none())
+    pub(super) fn is_new(&self, observed: &Observed, features: &[String]) -> bool {
+        self.position_of(observed, features).is_none_or(|position| self.findings[position].position(observed).is_none())
     }
 
     /// Adds a violation to its finding. Returns the number of that finding, and the position of the case if it is new.
-    pub(super) fn note(&mut self, observed: Observed, source: Option<&str>, now_s: f64) -> (u32, Option<usize>) {
-        let Some(finding) = self.position_of(&observed).map(|position| &mut self.findings[position]) else {
+    pub(super) fn note(
+        &mut self,
+        observed: Observed,
+        features: &[String],
+        source: Option<&str>,
+        now_s: f64,
+    ) -> (u32, Option<usize>) {
+        let Some(finding) = self.position_of(&observed, features).map(|position| &mut self.findings[position]) else {
             self.last_number += 1;
-            self.findings
-                .push(Finding { source: source.map(str::to_owned), ..Finding::new(self.last_number, observed, now_s) });
+            let features =
+                (!features.is_empty()).then(|| NeededFeatures { kept: features.to_vec(), needed: Vec::new() });
+            self.findings.push(Finding {
+                features,
+                source: source.map(str::to_owned),
+                ..Finding::new(self.last_number, observed, now_s)
+            });
             return (self.last_number, Some(0));
         };
         if finding.position(&observed).is_some() {
@@ -312,11 +325,12 @@ impl State {
     /// Joins the findings that this one explains, or that explain it.
     pub(super) fn join(&mut self, number: u32) -> Vec<Joined> {
         let Some(finding) = self.findings.iter().find(|finding| finding.number == number) else { return Vec::new() };
-        let causes = self.findings.iter().filter(|it| it.first().explains(finding.first()));
+        let causes = self.findings.iter().filter(|it| it.explains(finding));
         let simplest =
             causes.min_by_key(|it| (it.first().signature.nemeses.len(), !it.is_shrunk, it.replays.is_none()));
-        let (number, cause) = simplest.map_or((number, finding.first().clone()), |it| (it.number, it.first().clone()));
-        let is_same = |other: &mut Finding| other.number != number && cause.explains(other.first());
+        let cause = simplest.unwrap_or(finding).clone();
+        let number = cause.number;
+        let is_same = |other: &mut Finding| other.number != number && cause.explains(other);
         let gone: Vec<Finding> = self.findings.extract_if(.., is_same).collect();
         let kept = self.finding(number);
         let join = |gone: Finding| {

@@ -22,6 +22,7 @@ impl State {
             ("variant", "variants", self.untested_variants()),
             ("nemesis", "nemeses", self.coverage.untested_nemeses()),
             ("action", "actions", self.coverage.untested_actions()),
+            ("feature", "features", self.coverage.features.untested()),
             ("workload", "workloads", workloads),
         ];
         let mut remarks = Vec::from_iter(untested.into_iter().filter_map(|(one, many, names)| match &names[..] {

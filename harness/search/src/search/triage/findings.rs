@@ -12,6 +12,7 @@ use crate::{
         },
     },
     series::Proposal,
+    shrink::features::FeatureReduction,
     store::{RunDir, Subject, read_json},
     test::{RunSpec, Test},
     verdict::save_subject,
@@ -41,8 +42,9 @@ pub(in crate::search) struct SourcedRun<'a> {
 
 /// A finding while it is shrunk and replayed.
 pub(in crate::search) struct Shrinking {
-    test: RunSpec,
-    reduction: Reduction,
+    pub(super) test: RunSpec,
+    pub(super) reduction: Reduction,
+    pub(super) features: FeatureReduction,
 }
 
 /// Returns the positions of the faults that never began in the run that is kept in this folder.
@@ -73,8 +75,9 @@ impl Search<'_> {
     /// Counts the violations of a run. Each new symptom keeps the run.
     pub(in crate::search) fn note(&mut self, violations: Vec<Observed>, run: SourcedRun<'_>) -> Result<(), Failure> {
         let (mut counted, now_s) = (BTreeSet::new(), self.budget.now_s());
+        let features = read_json::<RunSpec>(&RunDir::new(run.folder).test()).map(|it| it.features).unwrap_or_default();
         for observed in violations {
-            let (number, position) = self.state.note(observed, run.source, now_s);
+            let (number, position) = self.state.note(observed, &features, run.source, now_s);
             let finding = self.state.finding(number);
             finding.trials += u64::from(counted.insert(number));
             let Some(position) = position else { continue };
@@ -119,12 +122,14 @@ impl Search<'_> {
         reduction.is_exact = test.deterministic;
         self.save_test((number, position), &test, (&reduction.best.round, reduction.rounds_to_save()))?;
         if position == 0 {
-            self.triage.shrinking.insert(number, Shrinking { test, reduction });
+            self.triage
+                .shrinking
+                .insert(number, Shrinking { features: FeatureReduction::new(&test.features), test, reduction });
         }
         Ok(())
     }
 
-    fn save_test(
+    pub(super) fn save_test(
         &mut self,
         (number, position): (u32, usize),
         test: &RunSpec,
@@ -166,7 +171,7 @@ impl Search<'_> {
         let left = self.share_left();
         let open = self.state.findings.iter().filter(|finding| !finding.is_accepted);
         let attempts = open.filter_map(|finding| {
-            let Shrinking { test, reduction } = self.triage.shrinking.get(&finding.number)?;
+            let Shrinking { test, reduction, .. } = self.triage.shrinking.get(&finding.number)?;
             // The replays need their time after the last candidate.
             let has_time = |it: &Attempt| self.cost(&trial(test, &it.round, it.rounds)).mul_f64(LAST_TRIALS) <= left;
             let attempt = reduction.next(false)?;
@@ -232,6 +237,9 @@ impl Search<'_> {
         let shown = violations.iter().filter(|it| first.identity.is_shown_by(&it.identity));
         let shown = shown.min_by_key(|it| !it.is_like(&first));
         let (shown, is_replay) = (shown.cloned(), attempt.is_replay);
+        if is_replay && !reduction.is_exact {
+            shrinking.features.end(&shrinking.test.features, shown.as_ref().is_some_and(|it| it.is_like(&first)));
+        }
         if let (true, Some(shown)) = (reduction.end(attempt, shown.is_some()), shown) {
             self.replace_first(number, shown, run.folder)?;
         }
@@ -256,7 +264,7 @@ impl Search<'_> {
     }
 
     /// Makes a smaller run the first case of a finding. If its symptom is another one, the earlier run stays, too.
-    fn replace_first(&mut self, number: u32, observed: Observed, run: &Path) -> Result<(), Failure> {
+    pub(super) fn replace_first(&mut self, number: u32, observed: Observed, run: &Path) -> Result<(), Failure> {
         let finding = self.state.finding(number);
         let position = finding.position(&observed).unwrap_or(finding.cases.len());
         let earlier = mem::replace(&mut finding.cases[0], Case::new(observed));

@@ -5,11 +5,13 @@
 //! 2. Subsets of the faults are tried, within a share of the budget. The nemeses that remain are part of the finding's
 //!    [`Signature`]. Consequences are no findings: wrong answers after a broken rule in a trace, or an outage after a crash.
 //! 3. The saved test repeats the faults in rounds, the more the rarer the finding is.
-//! 4. Later trials leave out the nemeses of known findings more and more often, so that these hide no others.
+//! 4. If the trial had features, those that the finding does not need are removed.
+//! 5. Later trials leave out the nemeses of known findings more and more often, so that these hide no others.
 
 mod accepted;
 mod controls;
 mod failed_states;
+mod features;
 mod findings;
 mod limits;
 mod longer;
@@ -72,6 +74,9 @@ impl Search<'_> {
             }
             if let Some((number, attempt, trial)) = self.next_attempt() {
                 return Ok(Some((trial, Task::Attempt(number, attempt))));
+            }
+            if let Some((number, trial)) = self.next_features() {
+                return Ok(Some((trial, Task::Features(number))));
             }
         }
         Ok(replay.map(|Replay { number, trial, is_alone }| {

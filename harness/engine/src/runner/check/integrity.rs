@@ -1,0 +1,91 @@
+//! The checker `integrity`: the audits of a system find no damage that the faults do not explain.
+
+use crate::{
+    checker::{Violation, Witness},
+    history::Fault,
+    nemesis::{FaultKind, Need, Purpose},
+    runner::{test_run::TestRun, workload::clients::told},
+    system::{Audit, Auditor, Damage, Excuse},
+    test::Test,
+    verdict::{Gap, INTEGRITY, Judged, Origin, Topic, Weight},
+    words::plural,
+};
+use std::sync::Arc;
+
+impl TestRun<'_> {
+    pub(in crate::runner) fn auditor(&self) -> Option<Arc<dyn Auditor>> {
+        self.system.capabilities().inspector.auditor().filter(|_| self.test.has_clients())
+    }
+
+    /// Returns a gap unless each of these nodes has had its last audit.
+    pub(in crate::runner) async fn audit_finally(&self, nodes: &[String]) -> Option<Gap> {
+        let auditor = self.auditor()?;
+        let cause = tokio::select! {
+            biased;
+            () = told(&self.interrupt) => return None,
+            audited = auditor.audit_finally(nodes.to_vec()) => audited.err()?,
+        };
+        let is_expected = nodes.iter().any(|node| self.cluster.has_damaged_data(node));
+        let weight = if is_expected { Weight::Remark } else { Weight::ProvesNothing };
+        Some(Gap { weight, ..Gap::skipped(Topic::LastAudit, &format!(": {cause}")) })
+    }
+}
+
+pub(super) fn judge(audit: &Audit, test: &Test, faults: &[Fault], gaps: &mut Vec<Gap>) -> Judged {
+    let (excused, counted): (Vec<_>, Vec<_>) = audit.damage.iter().partition(|it| is_excused(it, test, faults));
+    gaps.extend(audit.gaps.clone());
+    gaps.extend(excused.first().map(|damage| Gap::skipped(Topic::ExcusedDamage, &format!(": {}", damage.summary))));
+    let summary =
+        || format!("{} of the table and its indexes found no violation", plural(audit.audits, "audit", "audits"));
+    let judged = Judged::of(counted.into_iter().map(accusation).collect(), [("audits", audit.audits)], summary);
+    Judged { result: judged.result.not_judged_unless(audit.audits > 0, "no audit has ended"), ..judged }
+}
+
+/// Returns the summary of the first violation so far.
+pub(in crate::runner) fn failure(audit: Audit, test: &Test, faults: &[Fault]) -> Option<String> {
+    audit.damage.into_iter().find(|damage| !is_excused(damage, test, faults)).map(|damage| damage.summary)
+}
+
+/// A fault at any node counts, because a replica or a pooler passes on the data of another one.
+fn is_excused(damage: &Damage, test: &Test, faults: &[Fault]) -> bool {
+    let earlier = faults.iter().filter(|fault| fault.started.is_some_and(|start| start <= damage.time));
+    earlier.filter_map(FaultKind::of).any(|kind| match damage.excuse {
+        _ if kind.needs == Need::UnknownFiles => true,
+        Excuse::DamagedFile => false,
+        Excuse::DiskError => Purpose::DiskError.weight(kind) > 0.0,
+        Excuse::LostCommits => test.may_lose_commits,
+    })
+}
+
+fn accusation(damage: &Damage) -> (Violation, Origin) {
+    let Damage { property, node, time, summary, explanation, .. } = damage.clone();
+    let violation =
+        Violation { property: property.to_owned(), summary, explanation, time: Some(time), witness: Witness::None };
+    let origin = Origin { node: Some(node), ..Origin::of_witness(INTEGRITY, &violation) };
+    (violation, origin)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_earlier_fault_of_a_disk_excuses_damage() {
+        let excuses = |nemesis: &str, kind: &str, start| {
+            let faults =
+                [Fault { nemesis: nemesis.into(), kind: kind.into(), started: Some(start), ..Fault::default() }];
+            [Excuse::DamagedFile, Excuse::DiskError, Excuse::LostCommits].map(|excuse| {
+                let (node, summary, explanation) = Default::default();
+                is_excused(
+                    &Damage { property: "", excuse, node, time: 5, summary, explanation },
+                    &Test::example(),
+                    &faults,
+                )
+            })
+        };
+        assert_eq!(excuses("file-damage", "flip-file", 4), [true; 3]);
+        assert_eq!(excuses("file-damage", "flip-file", 6), [false; 3]);
+        assert_eq!(excuses("disk", "fail-sync", 4), [false, true, false]);
+        assert_eq!([excuses("disk", "slow-sync", 4), excuses("power", "torn", 4)], [[false; 3]; 2]);
+    }
+}

@@ -1,0 +1,49 @@
+//! The interface to a system whose stored data can be examined while it serves.
+
+use super::BoxFuture;
+use crate::{checker::Situation, verdict::Gap};
+use std::{convert::Infallible, sync::Arc, time::Instant};
+
+/// The runner calls the first three methods in their order, and drops each endless future when its phase is over.
+pub trait Auditor: Send + Sync {
+    /// Runs maintenance and audits beside a workload that has begun at this time.
+    fn accompany_load(self: Arc<Self>, start: Instant) -> BoxFuture<'static, Infallible>;
+
+    /// Ends the work that clients have left open, because it would block the final reads.
+    fn accompany_recovery(self: Arc<Self>) -> BoxFuture<'static, Infallible>;
+
+    /// Audits these nodes after the final reads. The error says why an audit has not ended.
+    fn audit_finally(self: Arc<Self>, nodes: Vec<String>) -> BoxFuture<'static, Result<(), String>>;
+
+    fn so_far(&self) -> Audit;
+}
+
+#[derive(Clone, Default)]
+pub struct Audit {
+    /// The number of audits of a node that have ended.
+    pub audits: u64,
+    pub damage: Vec<Damage>,
+    pub situations: Vec<Situation>,
+    pub gaps: Vec<Gap>,
+}
+
+#[derive(Clone)]
+pub struct Damage {
+    /// Results and accept files store this name.
+    pub property: &'static str,
+    pub excuse: Excuse,
+    pub node: String,
+    /// In ns since the start of the workload.
+    pub time: u64,
+    pub summary: String,
+    pub explanation: Vec<String>,
+}
+
+/// The circumstances in which a correct system may have some damage. A damaged file excuses any.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Excuse {
+    DamagedFile,
+    DiskError,
+    /// Any fault, if the system promises no durability.
+    LostCommits,
+}

@@ -1,0 +1,180 @@
+//! Looks for damage that clients may never see. Each check is one statement, so it needs no pause of the load.
+
+use crate::{
+    Database, Isolation, Server,
+    catalog::{Entry, Index},
+    error::Error,
+    session::Session,
+    setup::PAD,
+    template::fill_with,
+    wire::Reply,
+};
+use std::{collections::BTreeMap, mem, sync::Arc, time::Duration};
+use tokio::time::sleep;
+use whitewater_engine::system::Excuse;
+use whitewater_model::{checker::replicas::Dump, lock, store::Sender};
+
+/// At this level, a query of either dialect reads one snapshot and takes no locks, also at a replica.
+const LEVEL: Isolation = Isolation::RepeatableRead;
+/// A job that the end of the load has left running may disturb the last audit.
+const LAST_TRIES: u32 = 8;
+const LAST_PAUSE: Duration = Duration::from_millis(250);
+
+/// The sessions of the audits, by their nodes.
+#[derive(Default)]
+pub(crate) struct Sessions(BTreeMap<String, Session>);
+
+impl Sessions {
+    /// A server stays due until its audit has ended.
+    pub async fn audit_due(&mut self, database: &Arc<Database>) {
+        let due = mem::take(&mut *lock(&database.unaudited));
+        for server in due {
+            if self.audit(database, &server).await.is_err() {
+                lock(&database.unaudited).insert(server);
+            }
+        }
+    }
+
+    async fn audit(&mut self, database: &Arc<Database>, server: &Server) -> Result<(), Error> {
+        let mut session = match self.0.remove(&server.name).filter(Session::is_usable) {
+            Some(session) => session,
+            None => database.open(server, LEVEL).await?,
+        };
+        begin(&mut session).await?;
+        // A replica may lack these rows after a restart. Its dump has to have them in the end.
+        if !session.is_replica {
+            check_untouched_rows(&mut session).await?;
+        }
+        for entry in &database.selection().0 {
+            match check_entry(&mut session, entry).await {
+                // The index of a job exists only at times, and MySQL refuses a hint without it.
+                Err(error) if entry.job.is_some() && !error.ends_session() => {}
+                checked => checked?,
+            }
+        }
+        session.query("COMMIT").await?;
+        database.journal().audit.audits += 1;
+        self.0.insert(server.name.clone(), session);
+        Ok(())
+    }
+}
+
+pub(crate) async fn finally(database: &Arc<Database>, nodes: &[String]) -> Result<(), String> {
+    let mut result = Ok(());
+    for server in database.servers().iter().filter(|server| nodes.contains(&server.name)) {
+        let mut tries = 1..LAST_TRIES;
+        while let Err(error) = Sessions::default().audit(database, server).await {
+            if tries.next().is_none() || matches!(error, Error::Timeout) {
+                result = Err(format!("{}: {error}", server.name));
+                break;
+            }
+            sleep(LAST_PAUSE).await;
+        }
+    }
+    result
+}
+
+async fn begin(session: &mut Session) -> Result<Reply, Error> {
+    session.begin_unit(Sender::Audit, session.database.patience);
+    let begin = fill_with(&session.statements().begin, &[("level", &LEVEL.keywords())]);
+    session.query(&begin).await
+}
+
+fn table(hint: &str) -> String {
+    format!("ww_lists {hint}").trim_end().to_owned()
+}
+
+/// Returns the query for the filler rows with odd IDs that still have their values. Its conditions fit no index.
+pub(crate) fn untouched_rows(session: &Session) -> String {
+    let table = table(&session.statements().table_hint);
+    format!(
+        "SELECT COUNT(*), SUM(id) FROM {table} WHERE MOD(id, 2) = -1 AND code = id AND n + LENGTH(list) = 0 AND pad = {PAD}"
+    )
+}
+
+pub(crate) fn has_untouched_rows(database: &Database, reply: &Reply) -> bool {
+    let count = (database.selection().filler_rows() / 2) as f64;
+    // The first odd numbers add up to a square.
+    reply.rows().first().is_some_and(|row| numbers(row) == [Some(count), Some(-count * count)])
+}
+
+/// A server may print a sum with a fraction.
+fn numbers(values: &[String]) -> Vec<Option<f64>> {
+    values.iter().map(|value| value.parse().ok()).collect()
+}
+
+async fn check_untouched_rows(session: &mut Session) -> Result<(), Error> {
+    let query = untouched_rows(session);
+    let reply = session.query(&query).await?;
+    if !has_untouched_rows(&session.database, &reply) {
+        let (found, all) = (reply.first_value().unwrap_or("0"), session.database.selection().filler_rows() / 2);
+        let claim = format!(
+            "has changed rows that no statement has touched: {found} have their values, and {all} were inserted"
+        );
+        let expected = format!("The right answer is `({all}, -{})`.", all * all);
+        session.accuse("Untouched Rows", Excuse::LostCommits, &claim, vec![told(&query, &reply), expected]);
+    }
+    Ok(())
+}
+
+async fn check_entry(session: &mut Session, entry: &Entry) -> Result<(), Error> {
+    if let Some(rule) = &entry.rule {
+        let query = format!("SELECT id, n, list FROM ww_lists WHERE ({rule}) IS NOT TRUE LIMIT 3");
+        let reply = session.query(&query).await?;
+        if let Some(id) = reply.first_value() {
+            let claim = format!("has the row {id}, in which `{rule}` does not hold");
+            session.accuse("Derived Columns", Excuse::DamagedFile, &claim, vec![told(&query, &reply)]);
+        }
+    }
+    match &entry.index {
+        Some(index) => check_index(session, index).await,
+        None => Ok(()),
+    }
+}
+
+async fn check_index(session: &mut Session, Index { name, hint, all }: &Index) -> Result<(), Error> {
+    let through_index = format!("FROM {} WHERE {all}", table(hint));
+    // No index has `pad`, so the server has to read the table.
+    let through_table = format!("FROM {} WHERE COALESCE(LENGTH(pad), 0) >= 0", table(&session.statements().table_hint));
+    let sums = "COUNT(*), SUM(id), SUM(n)";
+    let query = format!("SELECT 'index', {sums} {through_index} UNION ALL SELECT 'table', {sums} {through_table}");
+    let reply = session.query(&query).await?;
+    let side = |name: &str| reply.rows().iter().find(|row| row.len() > 1 && row[0] == name).map(|row| &row[1..]);
+    let (Some(index), Some(table)) = (side("index"), side("table")) else {
+        return Err(Error::Abandoned("an audit has got no sums"));
+    };
+    if numbers(index) == numbers(table) {
+        return Ok(());
+    }
+    let claim = match index[0] == table[0] {
+        true => format!("finds other rows through the index {name} than in the table"),
+        false => format!("finds {} rows through the index {name}, and {} in the table", index[0], table[0]),
+    };
+    session.accuse("Index Agreement", Excuse::DamagedFile, &claim, vec![told(&query, &reply)]);
+    // This costly query names the rows for the proof.
+    let both = format!("SELECT id, n, 'index' AS side {through_index} UNION ALL SELECT id, n, 'table' {through_table}");
+    let differing =
+        format!("SELECT id, n, MIN(side), COUNT(*) FROM ({both}) AS sides GROUP BY id, n HAVING COUNT(*) <> 2");
+    session.query(&differing).await.map(drop)
+}
+
+fn told(query: &str, reply: &Reply) -> String {
+    format!("`{query}` returned `{reply}`.")
+}
+
+/// Returns each row of the clients, and sums of the filler rows.
+pub(crate) async fn dump(database: &Arc<Database>, server: &Server) -> Result<Dump, Error> {
+    let mut session = database.open(server, LEVEL).await?;
+    begin(&mut session).await?;
+    let mut entries = Vec::new();
+    for (label, query) in [
+        ("row", "SELECT id, code, n, list FROM ww_lists WHERE id >= 0"),
+        ("filler rows", "SELECT COUNT(*), SUM(id), SUM(ASCII(pad)) FROM ww_lists WHERE id < 0"),
+        ("untouched rows", &untouched_rows(&session)),
+    ] {
+        let rows = session.query(query).await?.rows.unwrap_or_default();
+        entries.extend(rows.into_iter().map(|row| format!("{label} {}", Reply { rows: Some(vec![row]), count: None })));
+    }
+    session.query("COMMIT").await?;
+    Ok(Dump { revision: None, content: entries.into() })
+}

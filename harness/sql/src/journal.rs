@@ -1,0 +1,91 @@
+//! The record of a database in a run: its statements, its damage, and the use of each feature.
+
+use crate::catalog::Entry;
+use std::{collections::BTreeMap, fs::OpenOptions, io::Write, mem, path::PathBuf, time::Instant};
+use whitewater_engine::system::{Audit, Damage};
+use whitewater_model::{
+    checker::{Situation, SituationKind},
+    store::Statement,
+    verdict::{Gap, Topic},
+};
+
+const BUFFER_BYTES: usize = 64 << 10;
+
+#[derive(Default)]
+pub(crate) struct Journal {
+    pub file: PathBuf,
+    pub buffer: String,
+    /// The start of the workload.
+    pub start: Option<Instant>,
+    pub audit: Audit,
+    /// The successes of each feature, and its last error.
+    pub uses: BTreeMap<&'static str, u64>,
+    pub errors: BTreeMap<&'static str, String>,
+    pub interrupted_jobs: u64,
+    /// The transactions that replicas have answered; `None` if there is no replica.
+    pub replica_reads: Option<u64>,
+}
+
+impl Journal {
+    /// Returns a time in ns since the start of the workload.
+    pub fn time(&self, moment: Instant) -> u64 {
+        self.start.map_or(0, |start| moment.saturating_duration_since(start).as_nanos() as u64)
+    }
+
+    pub fn add(&mut self, statement: &Statement<'_>) {
+        statement.write(&mut self.buffer);
+        if self.buffer.len() >= BUFFER_BYTES {
+            self.flush();
+        }
+    }
+
+    pub fn flush(&mut self) {
+        let lines = mem::take(&mut self.buffer);
+        let file = OpenOptions::new().create(true).append(true).open(&self.file);
+        if let Err(error) = file.and_then(|mut file| file.write_all(lines.as_bytes())) {
+            self.add_gap(Topic::UnsavedStatements, &error.to_string());
+        }
+    }
+
+    /// Keeps the first damage of each property at each node. Later audits would find it again.
+    pub fn add_damage(&mut self, damage: Damage) {
+        if !self.audit.damage.iter().any(|known| (known.property, &known.node) == (damage.property, &damage.node)) {
+            self.audit.damage.push(damage);
+        }
+    }
+
+    pub fn add_gap(&mut self, topic: Topic, cause: &str) {
+        let gap = Gap::skipped(topic, &format!(": {cause}"));
+        if !self.audit.gaps.iter().any(|known| known.kind == gap.kind) {
+            self.audit.gaps.push(gap);
+        }
+    }
+
+    pub fn count(&mut self, entries: &[&'static Entry]) {
+        for entry in entries {
+            *self.uses.entry(&entry.name).or_default() += 1;
+        }
+    }
+
+    /// Returns the audit of a run with these entries.
+    pub fn summed_up(&self, entries: &[&'static Entry]) -> Audit {
+        let mut audit = self.audit.clone();
+        let mut add = |name: &str, summary: &str, count| {
+            audit.situations.push(Situation { name: name.to_owned(), summary: summary.to_owned(), count });
+        };
+        for Entry { name, summary, .. } in entries.iter().filter(|entry| !entry.is_plain()) {
+            let uses = self.uses.get(name.as_str()).copied().unwrap_or(0);
+            add(&SituationKind::Feature(name).name(), summary, uses);
+            if let Some(error) = self.errors.get(name.as_str()).filter(|_| uses == 0) {
+                audit.gaps.push(Gap::skipped(Topic::FailedFeature { feature: name.clone() }, &format!(": {error}")));
+            }
+        }
+        if entries.iter().any(|entry| entry.job.is_some()) {
+            add("interrupted maintenance", "jobs of maintenance that lost their server", self.interrupted_jobs);
+        }
+        if let Some(count) = self.replica_reads {
+            add("read at a replica", "transactions that a read-only node has answered", count);
+        }
+        audit
+    }
+}

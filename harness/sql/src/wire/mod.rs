@@ -1,0 +1,111 @@
+//! Connections that send one statement at a time, as text. Libraries encode and decode the messages.
+
+mod mysql;
+mod postgres;
+#[cfg(test)]
+mod tests;
+
+use crate::{Dialect, error::Error};
+use bytes::BytesMut;
+use std::{fmt, io, net::SocketAddr};
+use tokio::{io::AsyncReadExt, net::TcpStream};
+use whitewater_engine::client::{connect, is_quiet};
+
+/// The greatest length of a message of the server. Another protocol at the port may look like a huge one.
+const MESSAGE_BYTES_MAX: usize = 16 << 20;
+const READ_BYTES: usize = 4096;
+/// The number of rows of a reply that its text has.
+const ROWS_SHOWN: usize = 16;
+const NULL: &str = "NULL";
+
+#[derive(Clone, Debug)]
+pub struct Login {
+    pub user: String,
+    pub password: String,
+    pub database: String,
+}
+
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(crate) struct Reply {
+    /// `None` if the statement has no result set.
+    pub rows: Option<Vec<Vec<String>>>,
+    /// The number of rows that the statement has returned or changed, if the server tells it.
+    pub count: Option<u64>,
+}
+
+impl Reply {
+    pub fn rows(&self) -> &[Vec<String>] {
+        self.rows.as_deref().unwrap_or_default()
+    }
+
+    pub fn first_value(&self) -> Option<&str> {
+        Some(self.rows().first()?.first()?)
+    }
+}
+
+/// Formats it as `(4, 2, 17 19), (5, 1, 18)`, without the padding of large values.
+impl fmt::Display for Reply {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let rows = match (self.rows.as_deref(), self.count) {
+            (None, None) => return f.write_str("OK"),
+            (None, Some(count)) => return write!(f, "OK, {count} affected"),
+            (Some([]), _) => return f.write_str("no rows"),
+            (Some(rows), _) => rows,
+        };
+        for (position, row) in rows.iter().take(ROWS_SHOWN).enumerate() {
+            let separator = if position == 0 { "" } else { ", " };
+            write!(f, "{separator}({})", Vec::from_iter(row.join(", ").split_ascii_whitespace()).join(" "))?;
+        }
+        if rows.len() > ROWS_SHOWN { write!(f, ", and {} more", rows.len() - ROWS_SHOWN) } else { Ok(()) }
+    }
+}
+
+pub(crate) struct Connection {
+    dialect: Dialect,
+    socket: Socket,
+}
+
+impl Connection {
+    pub async fn open(dialect: Dialect, address: SocketAddr, login: &Login) -> Result<Connection, Error> {
+        let mut socket = Socket { stream: connect(address).await?, received: BytesMut::new() };
+        match dialect {
+            Dialect::Postgres => postgres::log_in(&mut socket, login).await?,
+            Dialect::Mysql => mysql::log_in(&mut socket, login).await?,
+        }
+        Ok(Connection { dialect, socket })
+    }
+
+    pub async fn query(&mut self, sql: &str) -> Result<Reply, Error> {
+        match self.dialect {
+            Dialect::Postgres => postgres::query(&mut self.socket, sql).await,
+            Dialect::Mysql => mysql::query(&mut self.socket, sql).await,
+        }
+    }
+
+    pub fn is_quiet(&self) -> bool {
+        self.socket.received.is_empty() && is_quiet(&self.socket.stream)
+    }
+}
+
+struct Socket {
+    stream: TcpStream,
+    received: BytesMut,
+}
+
+impl Socket {
+    async fn receive(&mut self) -> io::Result<()> {
+        self.received.reserve(READ_BYTES);
+        match self.stream.read_buf(&mut self.received).await? {
+            0 => Err(io::Error::new(io::ErrorKind::UnexpectedEof, "the server has closed the connection")),
+            _ => Ok(()),
+        }
+    }
+}
+
+fn garbled(cause: impl fmt::Display) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, format!("the answer does not fit `protocol`: {cause}"))
+}
+
+fn text(bytes: &[u8]) -> String {
+    String::from_utf8_lossy(bytes).into_owned()
+}

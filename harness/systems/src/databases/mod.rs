@@ -1,0 +1,36 @@
+//! The built-in SQL databases. Each is a system file, which users may copy and change.
+
+use crate::{
+    described::{DescribedSystem, Description},
+    system::Program,
+};
+
+pub struct BuiltInFile {
+    pub name: &'static str,
+    pub text: &'static str,
+    programs: &'static [Program],
+}
+
+pub const FILES: &[BuiltInFile] = &[
+    BuiltInFile {
+        name: "postgres",
+        text: include_str!("postgres.toml"),
+        programs: &[Program { name: "postgres", package: "postgresql" }],
+    },
+    BuiltInFile {
+        name: "mysql",
+        text: include_str!("mysql.toml"),
+        programs: &[Program { name: "mysqld", package: "mariadb-server" }],
+    },
+];
+
+impl BuiltInFile {
+    pub fn find(name: &str) -> Option<&'static BuiltInFile> {
+        FILES.iter().find(|file| file.name == name)
+    }
+
+    /// `description` is the parsed text.
+    pub fn system(&self, description: Description) -> DescribedSystem {
+        DescribedSystem::new(self.name, description, "/").with_programs(self.programs)
+    }
+}
