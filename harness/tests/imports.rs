@@ -111,11 +111,12 @@ const OWN_TEXTS_ALLOWED_IN: &[&str] =
     &["harness/engine/src/client/resp", "harness/systems/src/raft", "harness/systems/src/redis_sentinel"];
 
 /// The sources of all crates but the node.
-const CRATES: [&str; 12] = [
+const CRATES: [&str; 13] = [
     "bench/src",
     "checker/src",
     "harness/model/src",
     "harness/engine/src",
+    "harness/sql/src",
     "harness/systems/src",
     "harness/search/src",
     "harness/explain/src",

@@ -93,6 +93,7 @@ mod simulated_calls;
 mod simulation;
 mod small_system;
 mod snapshots;
+mod sql;
 mod stacks;
 mod starts;
 mod stops;

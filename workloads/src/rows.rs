@@ -3,7 +3,7 @@
 mod table;
 
 use crate::{Append, keys::Keys, transactions::final_reads};
-use rand::{RngExt, rngs::Xoshiro256PlusPlus};
+use rand::{RngExt, rngs::Xoshiro256PlusPlus, seq::SliceRandom};
 use serde_json::{Value, json};
 use table::{Stage, Table};
 use whitewater_engine::{client::OperationKind, workload::Workload};
@@ -27,6 +27,11 @@ const NEAR_DELETION: f64 = 0.6;
 /// The share of the reads that look for a row that was deleted earlier.
 const OF_DELETED: f64 = 0.03;
 const SELECTED_KEYS_MAX: usize = 6;
+/// The share of the read-only transactions that select all keys in use. Only a reader of two keys shows the order of their writes.
+const WIDE_READS: f64 = 0.5;
+/// The share of the transactions with writes that the next such one mirrors: it reads their writes, and writes their reads.
+/// The two run at the same time and form a cycle unless the system isolates them. Random ones seldom share two keys.
+const MIRRORED: f64 = 0.75;
 
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Rows;
@@ -47,6 +52,7 @@ impl Workload for Rows {
             keys: Keys::shaped(test),
             table: Table::default(),
             appended: 0,
+            to_mirror: Vec::new(),
             steps_max: test.conventions().transaction_steps_max,
             counts_only_writes: test.conventions().writes_per_key.is_some(),
         })
@@ -64,6 +70,8 @@ struct Clients {
     table: Table,
     /// The number of appends so far. Each appends its number.
     appended: u64,
+    /// The steps that the next transaction with writes mirrors.
+    to_mirror: Vec<Value>,
     steps_max: usize,
     /// Whether only appends count towards the limit of a key.
     counts_only_writes: bool,
@@ -83,8 +91,7 @@ impl Clients {
         key
     }
 
-    fn append(&mut self) -> Value {
-        let slot = self.slot();
+    fn append(&mut self, slot: usize) -> Value {
         self.table.begin_append(self.keys.name(slot));
         self.appended += 1;
         json!(["append", self.take(slot), self.appended])
@@ -101,8 +108,7 @@ impl Clients {
         }
     }
 
-    fn read(&mut self) -> Value {
-        let key = self.key_to_read();
+    fn read(&mut self, key: String) -> Value {
         let length = self.table.length(&key);
         match self.rng.random_range(0..4) {
             // A predicate shows an anomaly only if a concurrent append changes its answer.
@@ -122,10 +128,7 @@ impl Clients {
             let slot = self.slot();
             keys.push(self.keys.name(slot).to_owned());
         }
-        // All names have the same prefix, so this is the order of their numbers.
-        keys.sort_unstable_by(|one, other| (one.len(), one).cmp(&(other.len(), other)));
-        keys.dedup();
-        json!(["select", {"keys": keys, "length": length}, null])
+        select(keys, length)
     }
 
     /// Returns the steps of one transaction on the row that is being deleted.
@@ -144,22 +147,82 @@ impl Clients {
             _ => vec![step("delete")],
         }
     }
+
+    fn random_steps(&mut self, only_reads: bool) -> Vec<Value> {
+        let near = if self.rng.random_bool(NEAR_DELETION) { self.near_deletion(only_reads) } else { Vec::new() };
+        let count = self.rng.random_range(1..=self.steps_max).min(self.steps_max - near.len());
+        let special = self.rng.random_range(0..count.max(1));
+        let mut steps = Vec::new();
+        for at in 0..count {
+            steps.push(if only_reads && at == special && self.rng.random_bool(WIDE_READS) {
+                select((0..self.keys.active()).map(|slot| self.keys.name(slot).to_owned()).collect(), 1)
+            } else if !only_reads && (at == special || self.rng.random_bool(APPENDS)) {
+                let slot = self.slot();
+                self.append(slot)
+            } else {
+                let key = self.key_to_read();
+                self.read(key)
+            });
+        }
+        let at = self.rng.random_range(0..=count);
+        steps.splice(at..at, near);
+        steps
+    }
+
+    /// Returns `None` if there is no transaction to mirror, or if it has read no key that can be written.
+    fn mirror(&mut self) -> Option<Vec<Value>> {
+        let original = std::mem::take(&mut self.to_mirror);
+        let (writes, reads): (Vec<_>, Vec<_>) =
+            original.iter().partition(|step| step[0] == "append" || step[0] == "delete");
+        let read_keys = reads.iter().filter_map(|step| step[1].as_str().or(step[1]["keys"][0].as_str()));
+        // Two writers of one row would only wait for each other.
+        let only_read = read_keys.filter(|key| writes.iter().all(|write| write[1] != *key));
+        let mut steps = Vec::from_iter(only_read.filter_map(|key| self.write(key)));
+        if steps.is_empty() {
+            return None;
+        }
+        for write in writes {
+            let key = write[1].as_str().unwrap_or_default().to_owned();
+            steps.push(if write[0] == "delete" && self.rng.random() {
+                json!(["exists", key, null])
+            } else {
+                self.read(key)
+            });
+        }
+        steps.shuffle(&mut self.rng);
+        Some(steps)
+    }
+
+    /// Returns the step that can change this row at present.
+    fn write(&mut self, key: &str) -> Option<Value> {
+        match (0..self.keys.active()).find(|slot| self.keys.name(*slot) == key) {
+            Some(slot) => Some(self.append(slot)),
+            None => self.table.target(key, Stage::Deletable).map(|_| json!(["delete", key, null])),
+        }
+    }
+}
+
+fn select(mut keys: Vec<String>, length: u32) -> Value {
+    // All names have the same prefix, so this is the order of their numbers.
+    keys.sort_unstable_by(|one, other| (one.len(), one).cmp(&(other.len(), other)));
+    keys.dedup();
+    json!(["select", {"keys": keys, "length": length}, null])
 }
 
 impl Generator for Clients {
     fn next(&mut self, _now_ns: u64, process: ProcessId) -> Next {
         let is_reader = process.wrapping_add(self.seed).is_multiple_of(READER_STRIDE);
-        let only_reads = self.rng.random_bool(if is_reader { READ_ONLY_OF_READERS } else { READ_ONLY_OF_OTHERS });
-        let near = if self.rng.random_bool(NEAR_DELETION) { self.near_deletion(only_reads) } else { Vec::new() };
-        let count = self.rng.random_range(1..=self.steps_max).min(self.steps_max - near.len());
-        let certain_append = self.rng.random_range(0..count.max(1));
-        let mut steps = Vec::new();
-        for at in 0..count {
-            let appends = !only_reads && (at == certain_append || self.rng.random_bool(APPENDS));
-            steps.push(if appends { self.append() } else { self.read() });
-        }
-        let at = self.rng.random_range(0..=count);
-        steps.splice(at..at, near);
+        let steps = if self.rng.random_bool(if is_reader { READ_ONLY_OF_READERS } else { READ_ONLY_OF_OTHERS }) {
+            self.random_steps(true)
+        } else if let Some(mirror) = self.mirror() {
+            mirror
+        } else {
+            let steps = self.random_steps(false);
+            if self.rng.random_bool(MIRRORED) {
+                self.to_mirror.clone_from(&steps);
+            }
+            steps
+        };
         Next::Invoke(Invocation::new("txn", Value::Array(steps)))
     }
 

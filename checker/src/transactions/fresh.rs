@@ -51,7 +51,7 @@ impl Fresh {
 
     /// Adds the violations of this promise to the judgement of a history that keeps read-committed.
     fn judge(self, history: &History, budget: Budget, judgement: &mut Judgement) {
-        let mut lists = Lists::new(history);
+        let mut lists = Lists::new(history, false);
         lists.find_rows();
         let (moments, graph) = Moments::with_graph(history, &lists, self);
         judgement.undecided = too_large(history, graph.nodes(), graph.edges(), budget);

@@ -32,6 +32,8 @@ use crate::history::Outcome;
 #[derive(Debug)]
 pub struct Lists<'a> {
     history: &'a History,
+    /// Whether the promise lets reads see appends that are rolled back later.
+    may_be_dirty: bool,
     longest: Vec<Longest>,
     /// The index of each version in the longest list, or `NONE` if the list does not contain it.
     place: Vec<u32>,
@@ -61,11 +63,12 @@ struct Longest {
 
 impl<'a> Lists<'a> {
     /// Determines the order of each key, and which transactions are effective.
-    pub fn new(history: &'a History) -> Lists<'a> {
+    pub fn new(history: &'a History, may_be_dirty: bool) -> Lists<'a> {
         let none = Longest { start: 0, len: 0, reader: NONE, is_order: true };
         let there = history.ids().map(|id| history.transaction(id).outcome == Outcome::Ok).collect();
         let mut lists = Lists {
             history,
+            may_be_dirty,
             longest: vec![none; history.keys()],
             place: vec![NONE; history.versions()],
             there,
@@ -108,8 +111,18 @@ impl<'a> Lists<'a> {
         })
     }
 
+    /// Returns the length of a list without the elements at its end that may have been rolled back since.
+    fn lasting_len(&self, start: u32, len: u32) -> u32 {
+        if !self.may_be_dirty {
+            return len;
+        }
+        let is_dirty = |version: &&u32| matches!(self.history.fate(**version), Some(Outcome::Fail | Outcome::Info));
+        len - self.history.elements(start, len).iter().rev().take_while(is_dirty).count() as u32
+    }
+
     fn find_longest(&mut self) {
         for (reader, key, start, len) in self.reads() {
+            let len = self.lasting_len(start, len);
             let longest = &mut self.longest[key as usize];
             if longest.reader == NONE || len > longest.len {
                 *longest = Longest { start, len, reader, is_order: true };
@@ -131,17 +144,19 @@ impl<'a> Lists<'a> {
         }
         for (id, key, start, len) in self.reads() {
             let longest = self.longest[key as usize];
-            let (here, there) = (history.elements(start, len), history.elements(longest.start, len));
-            if here == there {
+            let lasting = self.lasting_len(start, len);
+            let (here, there) = (history.elements(start, lasting), history.elements(longest.start, lasting));
+            if here == there && lasting == len {
                 continue;
             }
-            self.longest[key as usize].is_order = false;
-            let mut sorted = here.to_vec();
+            let mut sorted = history.elements(start, len).to_vec();
             sorted.sort_unstable();
             match sorted.windows(2).find(|pair| pair[0] == pair[1]) {
                 Some(twice) => self.duplicate(id, key, twice[0]),
+                None if here == there => continue,
                 None => self.incompatible(id, key, here),
             }
+            self.longest[key as usize].is_order = false;
         }
     }
 

@@ -166,9 +166,9 @@ enum Versions<'a> {
 }
 
 impl<'a> Versions<'a> {
-    fn new(history: &'a History) -> Versions<'a> {
+    fn new(history: &'a History, promised: Option<Model>) -> Versions<'a> {
         match history.kind() {
-            KeyType::ListAppend => Versions::Lists(Lists::new(history)),
+            KeyType::ListAppend => Versions::Lists(Lists::new(history, promised == Some(Model::ReadUncommitted))),
             KeyType::RwRegister => Versions::Registers(Registers::new(history)),
         }
     }
@@ -230,7 +230,7 @@ fn judge_by(history: &History, promised: Option<Model>, sessions: &[u64], budget
     if history.repeat().is_some() {
         return judge_with_repeats(history, promised, sessions, budget);
     }
-    let mut versions = Versions::new(history);
+    let mut versions = Versions::new(history, promised);
     let mut edges = Edges::new(history.len());
     versions.depend(promised, sessions, &mut edges);
     order::processes(history, sessions, |id| versions.is_there(id), &mut edges);

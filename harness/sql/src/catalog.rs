@@ -6,7 +6,7 @@ use std::{collections::BTreeMap, sync::LazyLock};
 use whitewater_model::features::{Feature, Group};
 
 /// The groups, each with the number of its features in a run. Features hide each other's bugs, so a run has few.
-const GROUPS: [Group; 9] = [
+const GROUPS: [Group; 10] = [
     Group { name: "append", per_run: 1..=2 },
     Group { name: "read", per_run: 0..=1 },
     Group { name: "presence", per_run: 0..=2 },
@@ -14,6 +14,7 @@ const GROUPS: [Group; 9] = [
     Group { name: "schema", per_run: 0..=1 },
     Group { name: "transaction", per_run: 0..=2 },
     Group { name: "size", per_run: 0..=2 },
+    Group { name: "keys", per_run: 0..=1 },
     Group { name: "batch", per_run: 0..=2 },
     Group { name: "maintenance", per_run: 0..=3 },
 ];

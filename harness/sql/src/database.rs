@@ -75,6 +75,7 @@ pub struct Database {
     pub(crate) settings: Settings,
     pub(crate) seed: u64,
     pub(crate) is_simulated: bool,
+    pub(crate) has_rate: bool,
     /// The time for the set-up, for a job and for an audit.
     pub(crate) patience: Duration,
     pub(crate) plain: Selection,
@@ -96,6 +97,7 @@ impl Database {
         Database {
             seed: test.seed,
             is_simulated: test.deterministic,
+            has_rate: test.rate.is_some(),
             patience,
             plain: Selection::new(settings.dialect, &[]),
             requested: Selection::new(settings.dialect, &test.features),

@@ -10,8 +10,10 @@ use std::{convert::Infallible, future::pending, sync::Arc, time::Duration};
 use tokio::time::{Instant, sleep};
 use whitewater_model::{lock, seed, store::Sender};
 
-/// The mean pause between two jobs, besides the time that the first has taken.
-const PAUSE: Duration = Duration::from_millis(50);
+/// The mean pause between two jobs.
+const JOB_PAUSE: Duration = Duration::from_millis(50);
+/// The same between the statements of batches. The server should have time to clean up the rows that one has left dead.
+const BATCH_PAUSE: Duration = Duration::from_millis(250);
 /// A job takes almost no virtual time, so a simulation adds this for each row, and the cost of so many rows for any job.
 const SIMULATED_PAUSE_PER_ROW: Duration = Duration::from_micros(50);
 const SIMULATED_ROWS_MIN: i64 = 8192;
@@ -34,7 +36,7 @@ async fn run_jobs(database: &Arc<Database>) -> Infallible {
     let mut worker = Worker::new(database, "jobs");
     let mut auditor = audit::Sessions::default();
     loop {
-        worker.pause().await;
+        worker.pause(JOB_PAUSE).await;
         auditor.audit_due(database).await;
         let Some((entry, _)) = jobs.choose(&mut worker.rng) else { continue };
         let Some(session) = worker.session(Sender::Maintenance).await else { continue };
@@ -58,7 +60,7 @@ async fn run_batches(database: &Arc<Database>) -> Infallible {
     while let Some((entry, _)) = batches.choose(&mut worker.rng) {
         let low = worker.rng.random_range(0..rows) / BATCH_ROWS * BATCH_ROWS - rows;
         for statement in batch(entry, low) {
-            worker.pause().await;
+            worker.pause(BATCH_PAUSE).await;
             let Some(session) = worker.session(Sender::Batch).await else { break };
             let result = session.query(&statement).await;
             worker.note(entry, result.map(drop));
@@ -85,12 +87,13 @@ impl<'a> Worker<'a> {
         Worker { database, rng: seed::rng(database.seed, name), session: None, busy_since: Instant::now() }
     }
 
-    /// Leaves the clients half of the time or more, because a statement may lock the table.
-    async fn pause(&mut self) {
+    /// Beside clients with a limited rate, a worker rests for half of the time or more.
+    async fn pause(&mut self, usual: Duration) {
         let rows =
             if self.database.is_simulated { self.database.selection().filler_rows() + SIMULATED_ROWS_MIN } else { 0 };
-        let mean = PAUSE + SIMULATED_PAUSE_PER_ROW * rows as u32;
-        sleep(self.busy_since.elapsed() + mean.mul_f64(self.rng.random_range(0.0..2.0))).await;
+        let mean = usual + SIMULATED_PAUSE_PER_ROW * rows as u32;
+        let rest = if self.database.has_rate { self.busy_since.elapsed() } else { Duration::ZERO };
+        sleep(rest + mean.mul_f64(self.rng.random_range(0.0..2.0))).await;
         self.busy_since = Instant::now();
     }
 

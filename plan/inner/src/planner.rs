@@ -102,7 +102,7 @@ impl Planner {
         let Some(obstacle) = self.obstacles.get(&first) else { return Ok(first) };
         let mut others = Vec::from_iter(self.defaults.choices(named).into_iter().map(Some));
         others.retain(|variant| !self.obstacles.contains_key(variant));
-        let name = first.as_ref().unwrap_or(&self.system.spec().name);
+        let name = if first.is_some() { "this variant" } else { "this system" };
         others
             .get(seed as usize % others.len().max(1))
             .cloned()

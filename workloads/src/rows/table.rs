@@ -34,7 +34,7 @@ struct Row {
     is_retired: bool,
 }
 
-struct Target {
+pub(super) struct Target {
     key: String,
     length: u32,
     short_reads: u32,
@@ -115,7 +115,7 @@ impl Table {
         }
     }
 
-    fn target(&mut self, key: &str, stage: Stage) -> Option<&mut Target> {
+    pub(super) fn target(&mut self, key: &str, stage: Stage) -> Option<&mut Target> {
         self.targets.front_mut().filter(|target| target.stage == stage && target.key == key)
     }
 }

@@ -62,7 +62,7 @@ impl Lists<'_> {
             return;
         }
         self.depend_on_last(id, seen, edges);
-        if !longest.is_order {
+        if !longest.is_order || self.lasting_len(start, len) < len {
             return;
         }
         if has_writes {

@@ -30,7 +30,7 @@ impl Lists<'_> {
             }
         }
         for (id, key, start, len) in self.reads() {
-            let has_order = self.longest[key as usize].is_order;
+            let has_order = self.longest[key as usize].is_order && self.lasting_len(start, len) == len;
             if has_order && (first_odd[key as usize] == NONE || len <= first_odd[key as usize]) {
                 continue;
             }

@@ -77,6 +77,8 @@ fn read_uncommitted_allows_dirty_reads_but_no_invented_value() {
         txn(2, json!([["append", "x", 2], ["append", "y", 2], ["r", "y", [2]]]), Outcome::Ok, (11, 12)),
     ];
     assert_eq!(judged(&dirty).verdict, Verdict::Valid);
+    let later = txn(3, json!([["r", "x", [2]]]), Outcome::Ok, (13, 14));
+    assert_eq!(judged(&[&dirty[..], &[later]].concat()).verdict, Verdict::Valid);
     assert_eq!(promised(ListAppend, ReadCommitted, &dirty).verdict, Verdict::Invalid);
     assert_eq!(properties(&judged(&at_once(&[json!([["r", "x", [7]]])]))), ["garbage-read"]);
     let appends = [1, 2].map(|element| json!([["append", "x", element]]));

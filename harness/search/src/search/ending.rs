@@ -116,10 +116,13 @@ impl Search<'_> {
         source: &str,
     ) -> Result<End, Failure> {
         let Finished { proposal, outcome, .. } = *finished;
-        let Decisions { mut shown, violations, failed_states, mut limits, outage, triage, .. } = decisions;
+        let Decisions { mut shown, violations, failed_states, mut limits, outage, triage, judged, .. } = decisions;
         let run = SourcedRun { folder: finished.run, source: Some(source) };
         if task.is_drawn() {
             self.note_failed_states(proposal, &finished.recording, failed_states, source);
+        }
+        if task.is_drawn() && judged.is_judged && proposal.faults.is_empty() {
+            self.observe_features(&proposal.test, &violations);
         }
         if outage == Some(Outage::NeedsLongerLoad) {
             self.plan_longer(proposal, outcome, source);
@@ -146,8 +149,7 @@ impl Search<'_> {
                 self.end_attempt((number, attempt.clone()), violations, run)?
             }
             Some(TriageStep::EndFeatures(number)) => {
-                let is_judged = shown.obstacle.is_none() || !violations.is_empty();
-                self.end_features(number, is_judged.then_some(&proposal.test), violations, run)?;
+                self.end_features(number, judged.is_judged.then_some(&proposal.test), violations, run)?;
             }
             Some(TriageStep::EndReplay(number)) => {
                 self.note(violations, run)?;

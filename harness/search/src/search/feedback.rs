@@ -68,6 +68,7 @@ impl Search<'_> {
             "seed": test.seed,
             "branch_seed": test.branch_seed,
             "workload": test.workload,
+            "features": test.features,
             "faults": Vec::from_iter(proposal.faults.iter().map(|fault| fault.kind.full_name())),
             "time_limit_ms": test.time_limit_ms,
             "exit_code": outcome.exit.code(),

@@ -27,9 +27,11 @@ impl NeededFeatures {
 }
 
 pub(crate) struct FeatureReduction {
+    first: Vec<String>,
     kept: Vec<String>,
     /// The features of each trial, and whether it has shown the violation. The first run is not among them.
     trials: Vec<(Vec<String>, bool)>,
+    own_trials: usize,
 }
 
 fn is_part(part: &[String], whole: &[String]) -> bool {
@@ -38,16 +40,17 @@ fn is_part(part: &[String], whole: &[String]) -> bool {
 
 impl FeatureReduction {
     pub fn new(features: &[String]) -> FeatureReduction {
-        FeatureReduction { kept: features.to_vec(), trials: Vec::new() }
+        FeatureReduction { first: features.to_vec(), kept: features.to_vec(), trials: Vec::new(), own_trials: 0 }
     }
 
     /// Returns the features of the next trial.
     pub fn next(&self) -> Option<Vec<String>> {
         let sizes = [1, 2, 4].into_iter().map(|parts| self.kept.len().div_ceil(parts)).filter(|size| *size > 1);
-        let mut coarse = sizes.flat_map(|size| self.kept.chunks(size)).map(|removed| self.without(removed));
-        if let untried @ Some(_) =
-            coarse.find(|part| !self.trials.iter().any(|(had, shown)| !shown && is_part(part, had)))
-        {
+        let parts = sizes.flat_map(|size| self.kept.chunks(size)).map(|removed| self.without(removed));
+        let mut coarse = self.common().into_iter().chain(parts);
+        if let untried @ Some(_) = coarse.find(|part| {
+            !self.trials.iter().any(|(had, shown)| !shown && is_part(part, had) && is_part(had, &self.first))
+        }) {
             return untried;
         }
         let doubtful = self.kept.iter().filter(|name| !self.is_needed(name)).min_by_key(|name| self.misses(name))?;
@@ -60,7 +63,8 @@ impl FeatureReduction {
 
     /// Returns whether the trial has removed a feature.
     pub fn end(&mut self, features: &[String], has_shown: bool) -> bool {
-        self.trials.push((features.to_vec(), has_shown));
+        self.observe(features, has_shown);
+        self.own_trials += 1;
         let is_smaller = has_shown && features.len() < self.kept.len();
         if is_smaller {
             self.kept = features.to_vec();
@@ -68,8 +72,25 @@ impl FeatureReduction {
         is_smaller
     }
 
+    /// Notes a trial with the same load and faults, whose features were drawn for another purpose.
+    pub fn observe(&mut self, features: &[String], has_shown: bool) {
+        self.trials.push((features.to_vec(), has_shown));
+    }
+
     pub fn trials(&self) -> usize {
-        self.trials.len()
+        self.own_trials
+    }
+
+    /// Returns whether the violation is too rare for further trials to tell anything soon.
+    pub fn is_hopeless(&self) -> bool {
+        self.own_trials >= MISSES_MAX as usize && self.trials.iter().all(|(_, shown)| !shown)
+    }
+
+    /// Returns the kept features that all trials with the violation have had, if these are fewer.
+    fn common(&self) -> Option<Vec<String>> {
+        let mut common = self.kept.clone();
+        common.retain(|name| self.trials.iter().all(|(had, shown)| !shown || had.contains(name)));
+        (common.len() < self.kept.len()).then_some(common)
     }
 
     pub fn result(&self) -> NeededFeatures {
@@ -97,7 +118,7 @@ impl FeatureReduction {
     fn is_needed(&self, name: &String) -> bool {
         let (Rate { shown, trials }, misses) = (self.control(), self.misses(name));
         let chance: f64 = (0..shown).map(|hit| f64::from(trials - hit) / f64::from(trials + misses - hit)).product();
-        chance <= CHANCE_MAX
+        chance <= CHANCE_MAX && self.common().is_none_or(|common| common.contains(name))
     }
 }
 
@@ -122,6 +143,18 @@ mod tests {
         let (NeededFeatures { kept, needed }, trials) = reduced(1.0, 1);
         assert_eq!([kept.concat(), needed.concat()], ["ch", "ch"]);
         assert!(trials <= 25, "{trials}");
+    }
+
+    #[test]
+    fn other_trials_of_a_search_save_most_of_the_work() {
+        let set = |names: &str| Vec::from_iter(names.chars().map(String::from));
+        let mut reduction = FeatureReduction::new(&set("abcdefgh"));
+        for names in "acx bcy cdz cxy ax by dz ex".split(' ') {
+            reduction.observe(&set(names), names.contains('c'));
+        }
+        assert_eq!(reduction.next(), Some(set("c")));
+        reduction.end(&set("c"), true);
+        assert_eq!((reduction.next(), reduction.result().needed), (None, set("c")));
     }
 
     #[test]

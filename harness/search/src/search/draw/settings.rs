@@ -27,7 +27,7 @@ impl Draw<'_> {
         let drawn = space.workloads.choose_weighted(rng, |name| match name.as_str() {
             name if STATEFUL_WORKLOADS.contains(&name) => 6,
             "register" | "set" | "counter" => 6,
-            "append" | "session" | "stale-read" | "delete" => 3,
+            "append" | "rows" | "session" | "stale-read" | "delete" => 3,
             _ => 1,
         });
         let mut settings = Settings {

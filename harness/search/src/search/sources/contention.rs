@@ -9,9 +9,11 @@ use crate::search::{
     space::LENGTH_MIN,
 };
 use serde::{Deserialize, Serialize};
+use std::time::Duration;
 
 /// The load lasts for so many starts of the system. Longer trials would have fewer combinations of features.
-const STARTS: u32 = 3;
+const STARTS: u32 = 2;
+const LENGTH_MAX: Duration = Duration::from_secs(12);
 
 #[derive(Default, Serialize, Deserialize)]
 pub(super) struct Contention;
@@ -22,7 +24,7 @@ impl Source for Contention {
         if !space.has_features() {
             return Ok(None);
         }
-        let length = (draw.profile.overhead.0 * STARTS).min(draw.left / PARTS_MIN).max(LENGTH_MIN);
+        let length = (draw.profile.overhead.0 * STARTS).min(draw.left / PARTS_MIN).clamp(LENGTH_MIN, LENGTH_MAX);
         let (rate, length) = if space.usual.deterministic { (SIMULATED_RATE_MAX, LENGTH_MIN) } else { (0.0, length) };
         let mut trial = space.trial(Settings {
             seed: draw.seed,

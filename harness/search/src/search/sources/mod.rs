@@ -45,8 +45,8 @@ pub(super) const SOURCES: &[Entry] = &[
     Entry::of::<random::Random>("random", 3, 1, 1),
     Entry::of::<outages::Outages>("outages", 1, 1, 6),
     Entry::of::<crash_points::Messages>("messages", 1, 1, 8),
-    // About as much as all other sources of real trials together.
-    Entry::of::<contention::Contention>("contention", 32, 1, 32),
+    // More than all other sources of real trials together, whose trials are several times as long.
+    Entry::of::<contention::Contention>("contention", 64, 1, 64),
 ];
 /// The factor for the weight of a source that has untried targets.
 const UNTRIED_FACTOR: u32 = 3;

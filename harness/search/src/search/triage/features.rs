@@ -1,4 +1,4 @@
-//! Removes the features of a finding, after its faults and its replays.
+//! Removes the features of a finding, once its faults are reduced.
 
 use super::{
     findings::{Shrinking, SourcedRun},
@@ -12,7 +12,7 @@ use crate::{
 };
 
 impl Search<'_> {
-    /// Returns a trial for the finding that has had the fewest, if one fits into the rest of the share.
+    /// Returns a trial for the first finding that has one that fits into the rest of the share.
     pub(super) fn next_features(&self) -> Option<(u32, Proposal)> {
         let is_busy = |finding: &Finding| {
             let mut tasks = self.running.values().map(|running| &running.task);
@@ -20,20 +20,32 @@ impl Search<'_> {
                 |task| matches!(task, Task::Attempt(number, _) | Task::Features(number) if *number == finding.number),
             )
         };
-        let open =
+        let mut open =
             self.state.findings.iter().filter(|it| !it.is_accepted && it.first().symptom.is_safety() && !is_busy(it));
-        let trials = open.filter_map(|finding| {
+        open.find_map(|finding| {
             let Shrinking { test, reduction, features } = self.triage.shrinking.get(&finding.number)?;
-            // Without a success in the replays, no trial is likely to tell anything.
-            if reduction.next(false).is_some() || reduction.replays.shown == 0 {
+            if reduction.next(false).is_some_and(|attempt| !attempt.is_replay) || features.is_hopeless() {
                 return None;
             }
             let mut trial = trial(test, &reduction.best.round, reduction.best.rounds);
             trial.test.features = features.next()?;
             trial.test.seed = self.next_seed();
-            (self.cost(&trial) <= self.share_left()).then_some((features.trials(), finding.number, trial))
-        });
-        trials.min_by_key(|(count, ..)| *count).map(|(_, number, trial)| (number, trial))
+            (self.cost(&trial) <= self.share_left()).then_some((finding.number, trial))
+        })
+    }
+
+    /// Counts a drawn trial without faults for each finding that needs none, and has the same load.
+    pub(in crate::search) fn observe_features(&mut self, drawn: &RunSpec, violations: &[Observed]) {
+        let load = |test: &RunSpec| (test.variant.clone(), test.rate, test.concurrency, test.deterministic);
+        for finding in self.state.findings.iter_mut().filter(|finding| finding.features.is_some()) {
+            if let Some(Shrinking { test, reduction, features }) = self.triage.shrinking.get_mut(&finding.number)
+                && reduction.best.round.faults.is_empty()
+                && load(test) == load(drawn)
+            {
+                features.observe(&drawn.features, violations.iter().any(|it| it.is_like(finding.first())));
+                finding.features = Some(features.result());
+            }
+        }
     }
 
     /// Notes the violations in such a trial. `judged` is its test, unless it gave no verdict.

@@ -72,11 +72,11 @@ impl Search<'_> {
                 trial.test.seed = self.next_seed();
                 return Ok(Some((trial, Task::Control(Box::new(control)))));
             }
-            if let Some((number, attempt, trial)) = self.next_attempt() {
-                return Ok(Some((trial, Task::Attempt(number, attempt))));
-            }
             if let Some((number, trial)) = self.next_features() {
                 return Ok(Some((trial, Task::Features(number))));
+            }
+            if let Some((number, attempt, trial)) = self.next_attempt() {
+                return Ok(Some((trial, Task::Attempt(number, attempt))));
             }
         }
         Ok(replay.map(|Replay { number, trial, is_alone }| {

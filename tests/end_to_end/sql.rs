@@ -1,0 +1,180 @@
+//! SQL databases with the built-in client. An installed server may have races of its own, so a test that demands a valid run
+//! has one client, or few features.
+
+use super::{assert_exit, folder, latest, results, run, run_once, schedule, simulate, stderr, stdout};
+use serde_json::Value;
+use std::{collections::BTreeSet, fs, path::Path};
+use whitewater_model::{
+    features,
+    store::{RunDir, Sender, Statement},
+};
+use whitewater_plan::{Options, system_file};
+use whitewater_systems::databases::BuiltInFile;
+
+/// On a busy machine, a server may stand still for seconds.
+const PATIENT: &str = "--operation-timeout 10s --recovery 2m --seed 1";
+
+/// Writes a changed copy of a built-in file, and returns the options for it.
+fn changed(name: &str, folder: &Path, change: impl Fn(&str) -> String) -> String {
+    let file = folder.join("changed.toml");
+    fs::write(&file, change(BuiltInFile::find(name).expect("a built-in file").text)).expect("a file");
+    let program = whitewater_plan::registry::system(name).expect("a system").spec().programs[0];
+    let path = program.path(&Default::default()).expect("an installed server");
+    format!("--system {} --binary {}={}", file.display(), program.name, path.display())
+}
+
+fn statements(out: &Path) -> String {
+    fs::read_to_string(RunDir::new(latest(out)).statements()).expect("the statements")
+}
+
+fn count_of(situation: &str, results: &Value) -> u64 {
+    let found = results["coverage"].as_array().expect("a list").iter().find(|it| it["name"] == situation);
+    found.and_then(|it| it["count"].as_u64()).expect(situation)
+}
+
+/// Runs all features of a system but these, in as few runs as they allow. Returns the errors before the loads.
+fn errors_of_probes(system: &str, left_out: &[&str]) -> BTreeSet<String> {
+    let test = whitewater_plan::test(&Options::parse(system).expect("options")).expect("a test");
+    let offered = system_file::profile(&test).expect("a profile").features;
+    let mut runs = Vec::<Vec<String>>::new();
+    for name in offered.iter().filter(|it| !left_out.contains(&it.name)).map(|it| vec![it.name.to_owned()]) {
+        match runs.iter_mut().find(|others| features::named(&offered, &[&others[..], &name].concat()).is_ok()) {
+            Some(others) => others.extend(name),
+            None => runs.push(name),
+        }
+    }
+    let mut errors = BTreeSet::new();
+    for names in runs {
+        let out = folder();
+        let load = format!("--features {} --concurrency 1 --nemesis none --time-limit 3s", names.join(","));
+        assert_exit(&run(&format!("test {system} {load} {PATIENT}"), out.path()), 0);
+        let statements = statements(out.path());
+        let probes = statements.lines().filter_map(Statement::parse).filter(|it| it.sent_ns == 0);
+        errors
+            .extend(probes.filter(|it| it.answer.starts_with("ERROR")).map(|it| format!("{}: {}", it.sql, it.answer)));
+    }
+    errors
+}
+
+#[test]
+#[ignore = "needs a sandbox and PostgreSQL"]
+fn postgres_accepts_each_feature() {
+    let errors = errors_of_probes("--system postgres --variant serializable", &["large-table", "medium-table"]);
+    assert_eq!(errors, BTreeSet::new());
+}
+
+#[test]
+#[ignore = "needs a sandbox and MariaDB"]
+fn mariadb_accepts_each_feature_but_two_indexes_of_mysql() {
+    let mut errors =
+        errors_of_probes("--system mysql --variant read-committed", &["large-table", "medium-table", "virtual-index"]);
+    // The first job finds no remains to remove.
+    errors.retain(|error| !error.contains("ERROR 1091"));
+    assert!(errors.iter().filter_map(|error| error.split(' ').nth(2)).eq(["ww_functional", "ww_tags"]), "{errors:#?}");
+}
+
+#[test]
+#[ignore = "needs a sandbox and PostgreSQL"]
+fn each_kind_of_damage_is_a_violation() {
+    // PostgreSQL does not update an index that is not ready.
+    const DAMAGE: &str = r#"
+        [actions]
+        damage = ["psql", "--host={host}", "--username=postgres", "--command", """
+          LOCK ww_lists;
+          DELETE FROM ww_lists WHERE id = -1;
+          DROP TRIGGER ww_copy ON ww_lists;
+          UPDATE pg_index SET indisready = false WHERE indrelid = 'ww_lists'::regclass;
+          INSERT INTO ww_lists VALUES (900000, 900000, 1, ' 1');
+          UPDATE pg_index SET indisready = true WHERE indrelid = 'ww_lists'::regclass;
+          CREATE FUNCTION report() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE data_corrupted; END';
+          CREATE TRIGGER report BEFORE UPDATE ON ww_lists FOR EACH ROW WHEN (new.id < 900000) EXECUTE FUNCTION report();
+        """]"#;
+    let out = folder();
+    let system = changed("postgres", out.path(), |text| format!("{text}{DAMAGE}"));
+    let faults = schedule(r#"{ nemesis = "action", target = "all", start = "1s", duration = "10ms" }"#, out.path());
+    let features = "trigger,length-index,covering-index,partial-indexes,hash-index,gin-index,gist-index,spgist-index";
+    let load = format!("--variant read-committed --features {features} --time-limit 2m --end-after-faults 3s");
+    assert_exit(&run_once(&format!("test {system} {faults} {load} {PATIENT}"), out.path()), 1);
+
+    let results = results(&latest(out.path()));
+    let violations = results["checkers"]["integrity"]["violations"].as_array().expect("violations");
+    let properties = BTreeSet::from_iter(violations.iter().filter_map(|it| it["property"].as_str()));
+    assert_eq!(properties, ["Derived Columns", "Index Agreement", "No Corruption", "Untouched Rows"].into());
+    let statements = statements(out.path());
+    let audits = statements.lines().filter_map(Statement::parse).filter(|it| it.sender == Sender::Audit);
+    let missing = BTreeSet::from_iter(audits.filter(|it| it.answer == "(900000, 1, table, 1)").map(|it| it.sql));
+    assert_eq!(missing.len(), 9, "each index is read: {missing:#?}");
+}
+
+#[test]
+#[ignore = "needs the simulator and PostgreSQL"]
+fn write_skew_is_proved_with_its_statements() {
+    let out = folder();
+    let load = "--features pauses,two-phase,upsert --rate 600 --time-limit 2s --nemesis none --seed 1";
+    let test = format!("test --system postgres --variant repeatable-read --consistency serializable {load}");
+    assert!(stdout(&simulate(&test, out.path(), 1)).contains("proof.txt"));
+    let proof = fs::read_to_string(RunDir::new(latest(out.path())).proof()).expect("a proof");
+    for part in
+        ["CREATE TABLE ww_lists", "== G2", "| T1 at n1", "| T2 at n1", "BEGIN ISOLATION LEVEL", "-- OK, 1 affected"]
+    {
+        assert!(proof.contains(part), "{part}: {proof}");
+    }
+    let results = results(&latest(out.path()));
+    let violations = results["checkers"]["transactions"]["violations"].as_array().expect("violations");
+    assert!(violations.iter().all(|it| it["property"].as_str().is_some_and(|name| name.starts_with("G2"))));
+}
+
+#[test]
+#[ignore = "needs a sandbox and PostgreSQL"]
+fn the_replicas_of_postgres_answer_reads_and_agree_after_a_crash_with_prepared_transactions() {
+    for variant in ["standby", "logical-replica"] {
+        let out = folder();
+        let faults = schedule(r#"{ nemesis = "kill", target = "all", start = "2s", duration = "100ms" }"#, out.path());
+        let load = "--features two-phase,pauses --consistency consistent-view --time-limit 3m --end-after-faults 3s";
+        assert_exit(
+            &run(&format!("test --system postgres --variant {variant} {faults} {load} {PATIENT}"), out.path()),
+            0,
+        );
+        assert_replica_was_tested(out.path());
+    }
+}
+
+fn assert_replica_was_tested(out: &Path) {
+    let results = results(&latest(out));
+    assert!(count_of("read at a replica", &results) > 0);
+    assert_eq!(results["checkers"]["replicas"]["counts"]["nodes"], 2);
+}
+
+#[test]
+#[ignore = "needs a sandbox and MariaDB"]
+fn mariadb_takes_a_password_and_has_a_replica() {
+    let out = folder();
+    let system = changed("mysql", out.path(), |text| {
+        let user = "CREATE DATABASE test;\nGRANT ALL ON test.* TO app IDENTIFIED BY 'sécret';";
+        text.replace("CREATE DATABASE test;", user)
+            .replace("user = \"whitewater\"", "user = 'app'\npassword = 'sécret'")
+    });
+    let load = "--variant replica --features upsert,functional-index --nemesis none --time-limit 3s";
+    let output = run(&format!("test {system} {load} {PATIENT}"), out.path());
+    assert_exit(&output, 0);
+    assert!(stdout(&output).contains("the feature functional-index never worked"), "{}", stdout(&output));
+    assert_replica_was_tested(out.path());
+}
+
+#[test]
+#[ignore = "needs a sandbox and PostgreSQL"]
+fn a_wrong_password_is_a_mistake_of_the_user() {
+    for (password, code) in [("right", 0), ("wrong", 254)] {
+        let out = folder();
+        let system = changed("postgres", out.path(), |text| {
+            text.replace("--auth=trust", "--auth=scram-sha-256 --pwfile=\"$DATA/password\"")
+                .replace("all all all trust", "all all all scram-sha-256")
+                .replace("[node.files]", "[node.files]\npassword = 'right'")
+                .replace("[client]", &format!("[client]\npassword = '{password}'"))
+        });
+        let load = "--variant read-committed --features none --nemesis none --time-limit 3s";
+        let output = run(&format!("test {system} {load} {PATIENT}"), out.path());
+        assert_exit(&output, code);
+        assert_eq!(stderr(&output).contains("clients cannot log in"), code != 0);
+    }
+}
