@@ -81,7 +81,7 @@ fn each_kind_of_damage_is_a_violation() {
         [actions]
         damage = ["psql", "--host={host}", "--username=postgres", "--command", """
           LOCK ww_lists;
-          DELETE FROM ww_lists WHERE id = -1;
+          DELETE FROM ww_lists WHERE id = -2;
           DROP TRIGGER ww_copy ON ww_lists;
           UPDATE pg_index SET indisready = false WHERE indrelid = 'ww_lists'::regclass;
           INSERT INTO ww_lists VALUES (900000, 900000, 1, ' 1');
@@ -99,11 +99,30 @@ fn each_kind_of_damage_is_a_violation() {
     let results = results(&latest(out.path()));
     let violations = results["checkers"]["integrity"]["violations"].as_array().expect("violations");
     let properties = BTreeSet::from_iter(violations.iter().filter_map(|it| it["property"].as_str()));
-    assert_eq!(properties, ["Derived Columns", "Index Agreement", "No Corruption", "Untouched Rows"].into());
+    assert_eq!(
+        properties,
+        ["Derived Columns", "Index Agreement", "Known Rows", "No Corruption", "Untouched Rows"].into()
+    );
+    assert!(violations.iter().filter(|it| it["property"] == "Index Agreement").count() > 1);
     let statements = statements(out.path());
     let audits = statements.lines().filter_map(Statement::parse).filter(|it| it.sender == Sender::Audit);
     let missing = BTreeSet::from_iter(audits.filter(|it| it.answer == "(900000, 1, table, 1)").map(|it| it.sql));
     assert_eq!(missing.len(), 9, "each index is read: {missing:#?}");
+}
+
+#[test]
+#[ignore = "needs a sandbox and PostgreSQL"]
+fn an_audit_without_its_index_proves_nothing() {
+    const DROP: &str = r#"
+        [actions]
+        drop = ["psql", "--host={host}", "--username=postgres", "--command", "DROP INDEX ww_code"]"#;
+    let out = folder();
+    let system = changed("postgres", out.path(), |text| format!("{text}{DROP}"));
+    let faults = schedule(r#"{ nemesis = "action", target = "all", start = "1s", duration = "10ms" }"#, out.path());
+    let load = "--variant read-committed --features none --time-limit 2m --end-after-faults 3s";
+    let output = run_once(&format!("test {system} {faults} {load} {PATIENT}"), out.path());
+    assert_exit(&output, 3);
+    assert!(stdout(&output).contains("does not use the index ww_code"), "{}", stdout(&output));
 }
 
 #[test]

@@ -6,10 +6,16 @@ use crate::{
     error::Error,
     session::Session,
     setup::PAD,
+    step::FIRST_OTHER_ID,
     template::fill_with,
     wire::Reply,
 };
-use std::{collections::BTreeMap, mem, sync::Arc, time::Duration};
+use std::{
+    collections::BTreeMap,
+    mem,
+    sync::{Arc, atomic::Ordering::SeqCst},
+    time::Duration,
+};
 use tokio::time::sleep;
 use whitewater_engine::system::Excuse;
 use whitewater_model::{checker::replicas::Dump, lock, store::Sender};
@@ -19,6 +25,7 @@ const LEVEL: Isolation = Isolation::RepeatableRead;
 /// A job that the end of the load has left running may disturb the last audit.
 const LAST_TRIES: u32 = 8;
 const LAST_PAUSE: Duration = Duration::from_millis(250);
+const SUMS: &str = "COUNT(*), SUM(id), SUM(n)";
 
 /// The sessions of the audits, by their nodes.
 #[derive(Default)]
@@ -45,6 +52,7 @@ impl Sessions {
         if !session.is_replica {
             check_untouched_rows(&mut session).await?;
         }
+        check_ids(&mut session).await?;
         for entry in &database.selection().0 {
             match check_entry(&mut session, entry).await {
                 // The index of a job exists only at times, and MySQL refuses a hint without it.
@@ -63,7 +71,7 @@ pub(crate) async fn finally(database: &Arc<Database>, nodes: &[String]) -> Resul
     let mut result = Ok(());
     for server in database.servers().iter().filter(|server| nodes.contains(&server.name)) {
         let mut tries = 1..LAST_TRIES;
-        while let Err(error) = Sessions::default().audit(database, server).await {
+        while let Err(error) = audit_with_plans(database, server).await {
             if tries.next().is_none() || matches!(error, Error::Timeout) {
                 result = Err(format!("{}: {error}", server.name));
                 break;
@@ -74,28 +82,65 @@ pub(crate) async fn finally(database: &Arc<Database>, nodes: &[String]) -> Resul
     result
 }
 
-async fn begin(session: &mut Session) -> Result<Reply, Error> {
+/// Also fails if the audit of an index reads only the table, and so proves nothing.
+async fn audit_with_plans(database: &Arc<Database>, server: &Server) -> Result<(), Error> {
+    Sessions::default().audit(database, server).await?;
+    let Some([table_scan, index_scan]) = &database.statements().plan_words else { return Ok(()) };
+    let mut session = database.open(server, LEVEL).await?;
+    begin(&mut session).await?;
+    for (_, index) in database.selection().parts(|entry| entry.index.as_ref().filter(|_| entry.job.is_none())) {
+        let plan = session.query(&format!("EXPLAIN SELECT {SUMS} FROM ww_lists WHERE {}", index.all)).await?;
+        let plan = plan.rows().concat().concat();
+        if plan.contains(table_scan) && !plan.contains(index_scan) {
+            return Err(Error::UnusedIndex(index.name.clone(), index.all.clone()));
+        }
+    }
+    session.query("COMMIT").await.map(drop)
+}
+
+async fn begin(session: &mut Session) -> Result<(), Error> {
     session.begin_unit(Sender::Audit, session.database.patience);
     let begin = fill_with(&session.statements().begin, &[("level", &LEVEL.keywords())]);
-    session.query(&begin).await
+    session.query(&begin).await?;
+    // A pooler may give each transaction another session of the server.
+    session.query_all(&session.settings.clone()).await
 }
 
 fn table(hint: &str) -> String {
     format!("ww_lists {hint}").trim_end().to_owned()
 }
 
-/// Returns the query for the filler rows with odd IDs that still have their values. Its conditions fit no index.
+/// The filler rows that no statement changes. Batches change those with even IDs.
+struct Untouched {
+    /// A condition that fits no index.
+    filter: &'static str,
+    count: i64,
+    sum_of_ids: i64,
+}
+
+impl Untouched {
+    fn of(database: &Database) -> Untouched {
+        let rows = database.selection().filler_rows();
+        if database.selection().0.iter().any(|entry| entry.batch.is_some()) {
+            Untouched { filter: "MOD(id, 2) = -1", count: rows / 2, sum_of_ids: -rows * rows / 4 }
+        } else {
+            Untouched { filter: "SIGN(id) = -1", count: rows, sum_of_ids: -rows * (rows + 1) / 2 }
+        }
+    }
+}
+
+/// Returns the query for the untouched rows that still have their values.
 pub(crate) fn untouched_rows(session: &Session) -> String {
     let table = table(&session.statements().table_hint);
+    let filter = Untouched::of(&session.database).filter;
     format!(
-        "SELECT COUNT(*), SUM(id) FROM {table} WHERE MOD(id, 2) = -1 AND code = id AND n + LENGTH(list) = 0 AND pad = {PAD}"
+        "SELECT COUNT(*), SUM(id) FROM {table} WHERE {filter} AND code = id AND n + LENGTH(list) = 0 AND pad = {PAD}"
     )
 }
 
 pub(crate) fn has_untouched_rows(database: &Database, reply: &Reply) -> bool {
-    let count = (database.selection().filler_rows() / 2) as f64;
-    // The first odd numbers add up to a square.
-    reply.rows().first().is_some_and(|row| numbers(row) == [Some(count), Some(-count * count)])
+    let Untouched { count, sum_of_ids, .. } = Untouched::of(database);
+    reply.rows().first().is_some_and(|row| numbers(row) == [Some(count as f64), Some(sum_of_ids as f64)])
 }
 
 /// A server may print a sum with a fraction.
@@ -107,23 +152,35 @@ async fn check_untouched_rows(session: &mut Session) -> Result<(), Error> {
     let query = untouched_rows(session);
     let reply = session.query(&query).await?;
     if !has_untouched_rows(&session.database, &reply) {
-        let (found, all) = (reply.first_value().unwrap_or("0"), session.database.selection().filler_rows() / 2);
-        let claim = format!(
-            "has changed rows that no statement has touched: {found} have their values, and {all} were inserted"
-        );
-        let expected = format!("The right answer is `({all}, -{})`.", all * all);
+        let Untouched { count, sum_of_ids, .. } = Untouched::of(&session.database);
+        let found = reply.first_value().unwrap_or("0");
+        let claim =
+            format!("has changed rows that no statement has touched: it finds {found} of {count} with their values");
+        let expected = format!("The right answer is `({count}, {sum_of_ids})`.");
         session.accuse("Untouched Rows", Excuse::LostCommits, &claim, vec![told(&query, &reply), expected]);
+    }
+    Ok(())
+}
+
+/// Clients read only their own keys, so they would miss a row with a higher ID.
+async fn check_ids(session: &mut Session) -> Result<(), Error> {
+    let query = format!("SELECT MIN(id), MAX(id) FROM ww_lists WHERE id < {FIRST_OTHER_ID}");
+    let reply = session.query(&query).await?;
+    let known = -session.database.selection().filler_rows()..=session.database.highest_id.load(SeqCst) as i64;
+    if let Some(id) = reply.rows().concat().iter().find(|id| id.parse().is_ok_and(|id: i64| !known.contains(&id))) {
+        let claim = format!("has the row {id}, which no statement has inserted");
+        session.accuse("Known Rows", Excuse::DamagedFile, &claim, vec![told(&query, &reply)]);
     }
     Ok(())
 }
 
 async fn check_entry(session: &mut Session, entry: &Entry) -> Result<(), Error> {
     if let Some(rule) = &entry.rule {
-        let query = format!("SELECT id, n, list FROM ww_lists WHERE ({rule}) IS NOT TRUE LIMIT 3");
+        let query = format!("SELECT * FROM ww_lists WHERE ({rule}) IS NOT TRUE LIMIT 3");
         let reply = session.query(&query).await?;
         if let Some(id) = reply.first_value() {
             let claim = format!("has the row {id}, in which `{rule}` does not hold");
-            session.accuse("Derived Columns", Excuse::DamagedFile, &claim, vec![told(&query, &reply)]);
+            session.accuse_part(rule, "Derived Columns", Excuse::DamagedFile, &claim, vec![told(&query, &reply)]);
         }
     }
     match &entry.index {
@@ -136,8 +193,7 @@ async fn check_index(session: &mut Session, Index { name, hint, all }: &Index) -
     let through_index = format!("FROM {} WHERE {all}", table(hint));
     // No index has `pad`, so the server has to read the table.
     let through_table = format!("FROM {} WHERE COALESCE(LENGTH(pad), 0) >= 0", table(&session.statements().table_hint));
-    let sums = "COUNT(*), SUM(id), SUM(n)";
-    let query = format!("SELECT 'index', {sums} {through_index} UNION ALL SELECT 'table', {sums} {through_table}");
+    let query = format!("SELECT 'index', {SUMS} {through_index} UNION ALL SELECT 'table', {SUMS} {through_table}");
     let reply = session.query(&query).await?;
     let side = |name: &str| reply.rows().iter().find(|row| row.len() > 1 && row[0] == name).map(|row| &row[1..]);
     let (Some(index), Some(table)) = (side("index"), side("table")) else {
@@ -150,7 +206,7 @@ async fn check_index(session: &mut Session, Index { name, hint, all }: &Index) -
         true => format!("finds other rows through the index {name} than in the table"),
         false => format!("finds {} rows through the index {name}, and {} in the table", index[0], table[0]),
     };
-    session.accuse("Index Agreement", Excuse::DamagedFile, &claim, vec![told(&query, &reply)]);
+    session.accuse_part(name, "Index Agreement", Excuse::DamagedFile, &claim, vec![told(&query, &reply)]);
     // This costly query names the rows for the proof.
     let both = format!("SELECT id, n, 'index' AS side {through_index} UNION ALL SELECT id, n, 'table' {through_table}");
     let differing =

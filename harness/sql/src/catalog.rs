@@ -42,6 +42,8 @@ pub(crate) struct Statements {
     pub commit_prepared: String,
     /// The hint with which a query reads the table, and no secondary index.
     pub table_hint: String,
+    /// For a dialect without hints: the words of EXPLAIN for a scan of the table, and for the use of an index.
+    pub plan_words: Option<[String; 2]>,
 }
 
 #[derive(Default, Deserialize)]
@@ -63,7 +65,7 @@ pub(crate) struct Entry {
     /// The end of CREATE TABLE, and the statements that follow it.
     pub table_options: Option<String>,
     pub schema: Vec<String>,
-    /// The statements at the start of each session. They change no result, so a server may refuse those of a plain entry.
+    /// The statements at the start of each session. A server may refuse those of a plain entry.
     pub settings: Vec<String>,
     /// A condition that each row meets.
     pub rule: Option<String>,

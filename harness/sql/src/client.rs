@@ -4,11 +4,14 @@ use crate::{
     Database,
     selection::{Chooser, Rng},
     session::Session,
-    step::Step,
+    step::{FIRST_OTHER_ID, Step},
     transaction::Transaction,
 };
 use serde_json::Value;
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{Arc, atomic::Ordering::SeqCst},
+    time::Duration,
+};
 use tokio::time::Instant;
 use whitewater_engine::client::{Answer, Client, ClientSpec};
 use whitewater_model::{
@@ -62,6 +65,9 @@ impl SqlClient {
     }
 
     async fn perform(&mut self, steps: &[Step<'_>], writes: bool, deadline: Instant) -> Result<Vec<Value>, CallError> {
+        for (_, id) in steps.iter().flat_map(|step| &step.keys).filter(|(_, id)| *id < FIRST_OTHER_ID) {
+            self.database.highest_id.fetch_max(*id, SeqCst);
+        }
         let position = if writes {
             self.find_writer(deadline).await?;
             self.writer
@@ -73,8 +79,12 @@ impl SqlClient {
         session.begin_unit(Sender::Client(self.spec.process), deadline.saturating_duration_since(Instant::now()));
         let chooser = Chooser { selection: self.database.forms(), rng: Some(&mut self.rng), used: Vec::new() };
         let mut transaction = Transaction { session, chooser };
-        let results = transaction.run(steps).await?;
+        let results = transaction.run(steps).await;
         let mut journal = self.database.journal();
+        if let (Err(error), true) = (&results, transaction.session.is_replica) {
+            journal.replica_error = Some(error.to_string());
+        }
+        let results = results?;
         journal.count(&transaction.chooser.used);
         if transaction.session.is_replica {
             *journal.replica_reads.get_or_insert(0) += 1;

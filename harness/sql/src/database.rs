@@ -88,6 +88,8 @@ pub struct Database {
     pub(crate) unaudited: Mutex<BTreeSet<Server>>,
     /// The units whose clients are in the middle of a two-phase commit.
     pub(crate) committing: Mutex<BTreeSet<u64>>,
+    /// The highest ID of a key of the workload that a client has used.
+    pub(crate) highest_id: AtomicU64,
     units: AtomicU64,
     journal: Mutex<Journal>,
 }
@@ -106,6 +108,7 @@ impl Database {
             servers: Mutex::default(),
             unaudited: Mutex::default(),
             committing: Mutex::default(),
+            highest_id: AtomicU64::new(0),
             units: AtomicU64::new(0),
             journal: Mutex::new(Journal { file: run.statements(), ..Journal::default() }),
             settings,

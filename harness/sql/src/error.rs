@@ -14,6 +14,11 @@ pub(crate) enum Error {
     /// The client cannot log in, for example because the server demands an unknown method.
     #[error("{0}")]
     Login(String),
+    /// The server has answered with this tag, and without an error.
+    #[error("ROLLBACK")]
+    RolledBack,
+    #[error("the server does not use the index {0} for `{1}`")]
+    UnusedIndex(String, String),
     /// The client gives up the transaction.
     #[error("the client rolled back: {0}")]
     Abandoned(&'static str),
@@ -89,7 +94,7 @@ impl Error {
 
     pub fn at_commit(self) -> CallError {
         match self {
-            Error::Server { class: Class::RolledBack, .. } => CallError::Refused(self.to_string()),
+            Error::RolledBack | Error::Server { class: Class::RolledBack, .. } => CallError::Refused(self.to_string()),
             Error::Io(error) => CallError::Lost(error),
             Error::Timeout => CallError::Timeout,
             _ => CallError::Unclear(self.to_string()),

@@ -1,7 +1,14 @@
 //! The record of a database in a run: its statements, its damage, and the use of each feature.
 
 use crate::catalog::Entry;
-use std::{collections::BTreeMap, fs::OpenOptions, io::Write, mem, path::PathBuf, time::Instant};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs::OpenOptions,
+    io::Write,
+    mem,
+    path::PathBuf,
+    time::Instant,
+};
 use whitewater_engine::system::{Audit, Damage};
 use whitewater_model::{
     checker::{Situation, SituationKind},
@@ -24,6 +31,10 @@ pub(crate) struct Journal {
     pub interrupted_jobs: u64,
     /// The transactions that replicas have answered; `None` if there is no replica.
     pub replica_reads: Option<u64>,
+    /// The last error of a transaction at a replica.
+    pub replica_error: Option<String>,
+    /// The node, the property and the part of each damage.
+    pub damaged: BTreeSet<(String, &'static str, String)>,
 }
 
 impl Journal {
@@ -47,9 +58,9 @@ impl Journal {
         }
     }
 
-    /// Keeps the first damage of each property at each node. Later audits would find it again.
-    pub fn add_damage(&mut self, damage: Damage) {
-        if !self.audit.damage.iter().any(|known| (known.property, &known.node) == (damage.property, &damage.node)) {
+    /// Keeps the first damage of each property and part at each node. Later audits would find it again.
+    pub fn add_damage(&mut self, part: &str, damage: Damage) {
+        if self.damaged.insert((damage.node.clone(), damage.property, part.to_owned())) {
             self.audit.damage.push(damage);
         }
     }
@@ -85,6 +96,9 @@ impl Journal {
         }
         if let Some(count) = self.replica_reads {
             add("read at a replica", "transactions that a read-only node has answered", count);
+        }
+        if let (Some(0), Some(error)) = (self.replica_reads, &self.replica_error) {
+            audit.gaps.push(Gap::skipped(Topic::UnreadReplicas, &format!(": {error}")));
         }
         audit
     }

@@ -21,6 +21,10 @@ pub(crate) struct Session {
     pub level: Isolation,
     /// Whether the server has said that it is read-only.
     pub is_replica: bool,
+    /// The settings that the server has accepted.
+    pub settings: Vec<String>,
+    /// The last statement that has failed.
+    pub failed: String,
     /// `None` after an error, because a late reply must not be taken for that of the next statement.
     connection: Option<Connection>,
     sender: Sender,
@@ -44,6 +48,8 @@ impl Session {
             node: node.to_owned(),
             level,
             is_replica: false,
+            settings: Vec::new(),
+            failed: String::new(),
             connection: Some(connection),
             sender: if level == database.settings.isolation { Sender::Settings } else { Sender::Other },
             unit: database.next_unit(),
@@ -54,7 +60,11 @@ impl Session {
             session.query(&fill_with(statement, &[("level", &level.keywords())])).await?;
         }
         for entry in &database.selection().0 {
-            session.try_all(&entry.settings).await?;
+            for setting in &entry.settings {
+                if session.try_query(setting).await?.is_some() {
+                    session.settings.push(setting.clone());
+                }
+            }
         }
         session.sender = Sender::Other;
         let answer = session.try_query(&session.statements().is_read_only).await?.unwrap_or_default();
@@ -123,6 +133,7 @@ impl Session {
     }
 
     fn examine(&mut self, sql: &str, error: &Error) {
+        sql.clone_into(&mut self.failed);
         if error.ends_session() {
             self.close();
         }
@@ -143,8 +154,20 @@ impl Session {
 
     /// Records damage that the last answer shows. `claim` follows the name of the node.
     pub fn accuse(&self, property: &'static str, excuse: Excuse, claim: &str, explanation: Vec<String>) {
+        self.accuse_part("", property, excuse, claim, explanation);
+    }
+
+    /// The same for one part of the table, such as an index.
+    pub fn accuse_part(
+        &self,
+        part: &str,
+        property: &'static str,
+        excuse: Excuse,
+        claim: &str,
+        explanation: Vec<String>,
+    ) {
         let (node, time) = (self.node.clone(), self.answered_ns);
         let summary = format!("{node} {claim}");
-        self.database.journal().add_damage(Damage { property, excuse, node, time, summary, explanation });
+        self.database.journal().add_damage(part, Damage { property, excuse, node, time, summary, explanation });
     }
 }

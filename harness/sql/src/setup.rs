@@ -63,8 +63,8 @@ async fn create_supported(database: &Arc<Database>) -> io::Result<Selection> {
             }
             Err(Failure(None, CallError::Refused(error))) => {
                 return Err(WrongSetup::error(format!(
-                    "{} refuses a statement that each test needs: {error}",
-                    session.node
+                    "{} refuses `{}`, which each test needs: {error}",
+                    session.node, session.failed
                 )));
             }
             Err(Failure(_, error)) => return Err(io::Error::other(error)),
@@ -116,6 +116,10 @@ fn has_form(entry: &Entry) -> bool {
 
 async fn probe(session: &mut Session, entry: &'static Entry) -> Result<(), CallError> {
     session.query_all(&entry.settings).await.map_err(Error::before_commit)?;
+    if entry.frame.as_ref().is_some_and(|frame| !frame.prepare.is_empty()) {
+        // Without the right to this statement, a transaction that its client has left would keep its locks.
+        session.query(&session.statements().list_prepared).await.map_err(Error::before_commit)?;
+    }
     if has_form(entry) {
         let selection = Selection([&session.database.plain.0[..], &[entry]].concat());
         probe_forms(session, &selection).await?;

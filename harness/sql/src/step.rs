@@ -13,7 +13,7 @@ use whitewater_engine::system::Excuse;
 use whitewater_model::seed;
 
 /// The keys of workloads have their numbers as IDs. Other keys, such as those of probes, get IDs from this one on.
-const FIRST_OTHER_ID: u64 = 1_000_000_000;
+pub(crate) const FIRST_OTHER_ID: u64 = 1_000_000_000;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Action {

@@ -29,7 +29,7 @@ pub const LEGEND: &str = "Each key is a row of ww_lists: k7 has the id 7. Transa
 pub struct Proofs<'a> {
     pub schema: Vec<Sent>,
     pub settings: Vec<Sent>,
-    /// For the first violation of each property.
+    /// For the first violation of each property. Those with fewer sessions come first.
     pub proofs: Vec<Proof<'a>>,
 }
 
@@ -150,6 +150,7 @@ impl Proofs<'_> {
             _ => all.iter_mut().for_each(|units| units.note(statement)),
         });
         all.retain(|units| !units.names.is_empty());
+        all.sort_by_key(|units| units.names.len());
 
         let wanted = all.iter().flat_map(Units::all).map(|(unit, _)| unit).chain(schema).chain(settings);
         let mut sent = BTreeMap::from_iter(wanted.map(|unit| (unit, Vec::new())));

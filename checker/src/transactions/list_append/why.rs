@@ -22,7 +22,7 @@ impl Lists<'_> {
         let place = |version: u32| self.place[version as usize];
         let text = |version: u32| history.version_text(version);
         let shown = |key: u32, version: u32| match place(version) {
-            NONE => format!("no list that was read of {} has it, so that it came later", history.key_text(key)),
+            NONE => format!("no list that was read of {} has it, so it came later or was lost", history.key_text(key)),
             at => {
                 let longest = self.longest[key as usize];
                 let list = history.elements(longest.start, (at + 1).min(longest.len));

@@ -42,6 +42,7 @@ pub enum Topic {
     InternalError,
     ExcusedDamage,
     LastAudit,
+    UnreadReplicas,
     UnsavedStatements,
     // Only stored files have such a topic. It is shown and counted, and decides nothing.
     Retired { sentence: String },
@@ -124,6 +125,7 @@ impl fmt::Display for Topic {
             Topic::InternalError => "the server reported an internal error, which proves no damage",
             Topic::ExcusedDamage => "damage to the table does not count, because a fault may explain it",
             Topic::LastAudit => "the table and its indexes were not audited after the faults",
+            Topic::UnreadReplicas => "no replica has answered a transaction",
             Topic::UnsavedStatements => "not all statements were saved",
             Topic::Retired { sentence } => sentence,
         };

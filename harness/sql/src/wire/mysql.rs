@@ -97,7 +97,8 @@ fn row(mut packet: ParseBuf<'_>) -> io::Result<Vec<String>> {
 }
 
 fn unsupported(error: impl Display) -> Error {
-    Error::Login(format!("clients lack the method of authentication that the server demands: {error}"))
+    let advice = "give the user mysql_native_password or caching_sha2_password";
+    Error::Login(format!("clients lack the method of authentication that the server demands ({error}), so {advice}"))
 }
 
 /// The packets of one command, which are numbered from 0.

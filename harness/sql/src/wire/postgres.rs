@@ -59,6 +59,9 @@ pub(super) async fn query(socket: &mut Socket, sql: &str) -> Result<Reply, Error
         match next(socket).await {
             Ok(Message::RowDescription(_)) => reply.rows = Some(Vec::new()),
             Ok(Message::DataRow(body)) => reply.rows.get_or_insert_default().push(row(&body)?),
+            Ok(Message::CommandComplete(body)) if body.tag()? == "ROLLBACK" && !sql.starts_with("ROLLBACK") => {
+                failure = Some(Error::RolledBack);
+            }
             Ok(Message::CommandComplete(body)) => {
                 reply.count = body.tag()?.rsplit(' ').next().and_then(|count| count.parse().ok());
             }

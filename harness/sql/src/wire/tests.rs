@@ -47,6 +47,12 @@ fn an_error_before_the_end_of_a_connection_keeps_its_class() {
     }
 }
 
+#[test]
+fn a_rollback_that_was_not_asked_for_is_a_failure() {
+    let answer = answered(Dialect::Postgres, &framed(Dialect::Postgres, &[b"CROLLBACK\0", b"ZI"]));
+    assert!(answer.unwrap_err().at_commit().is_definite());
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
     #[test]

@@ -74,30 +74,34 @@ fn without_success(record: &Record, demanded: &[String], is_strict: bool) -> Vec
     }
     // Transactions that only read do not stand for those that write.
     let untried = demanded.iter().filter(|name| !kinds.contains_key(&(name.as_str(), false))).map(|name| {
-        let which = if name == "txn" { " that writes" } else { "" };
-        (format!("no `{name}`{which} was tried, so none was tested: the run had too few operations"), is_strict)
+        let kind = kind_name((name, false));
+        (format!("no {kind} was tried, so none was tested: the run had too few operations"), is_strict)
     });
     let untried = Vec::from_iter(untried);
     let ceased = Vec::from_iter(
-        kinds.iter().filter(|_| is_strict).filter_map(|((function, _), tries)| ceased(function, tries, record)),
+        kinds.iter().filter(|_| is_strict).filter_map(|(kind, tries)| ceased(&kind_name(*kind), tries, record)),
     );
     kinds.retain(|_, tries| tries.iter().all(|operation| operation.outcome != Outcome::Ok));
     let sentence = |((function, only_reads), tries): ((&str, bool), Vec<&Operation>)| {
-        let which = match (function, only_reads) {
-            ("txn", true) => " that only reads",
-            ("txn", false) => " that writes",
-            _ => "",
-        };
+        let kind = kind_name((function, only_reads));
         let (count, error) = (tries.len(), tries.last().and_then(|last| last.error.as_deref()).unwrap_or_default());
-        let sentence = format!("no `{function}`{which} succeeded ({count} tried), so none was tested: {error}");
+        let sentence = format!("no {kind} succeeded ({count} tried), so none was tested: {error}");
         (sentence, count >= TRIES_MIN || is_strict && !only_reads && demanded.iter().any(|name| name == function))
     };
     kinds.into_iter().map(sentence).chain(untried).chain(ceased).collect()
 }
 
+fn kind_name((function, only_reads): (&str, bool)) -> String {
+    match (function, only_reads) {
+        ("txn", true) => "`txn` that only reads".to_owned(),
+        ("txn", false) => "`txn` that writes".to_owned(),
+        _ => format!("`{function}`"),
+    }
+}
+
 /// Returns a sentence if one kind of operation has stopped working while others went on. It is decisive if no fail-over
 /// explains that.
-fn ceased(function: &str, tries: &[&Operation], record: &Record) -> Option<(String, bool)> {
+fn ceased(kind: &str, tries: &[&Operation], record: &Record) -> Option<(String, bool)> {
     let last = tries.iter().filter(|it| is_served(it)).map(|it| it.call_time).max()?;
     let served = record.operations.iter().filter(|it| it.outcome == Outcome::Ok && it.call_time < record.workload_end);
     let period = last + 1..served.map(|it| it.call_time).max()?;
@@ -106,14 +110,15 @@ fn ceased(function: &str, tries: &[&Operation], record: &Record) -> Option<(Stri
             fault.started.is_some_and(|start| start <= time) && fault.healed.is_none_or(|end| time <= end + grace)
         };
         let is_calm = |time: &u64| *time > last + grace && !record.faults.iter().any(|it| is_disturbed(*time, it));
-        tries.iter().map(|it| it.call_time).filter(|time| period.contains(time)).filter(is_calm).count()
+        Vec::from_iter(tries.iter().filter(|it| period.contains(&it.call_time) && is_calm(&it.call_time)))
     };
-    let count = Some(vain(0)).filter(|count| *count >= VAIN_TRIES_MIN)?;
-    let (seconds, error) = (last as f64 / 1e9, tries.last()?.error.as_deref().unwrap_or_default());
+    let failed = Some(vain(0)).filter(|failed| failed.len() >= VAIN_TRIES_MIN)?;
+    let count = failed.len();
+    let (seconds, error) = (last as f64 / 1e9, failed.last()?.error.as_deref().unwrap_or_default());
     let sentence = format!(
-        "no `{function}` worked after {seconds:.1} s ({count} tried without a fault), although other operations did: {error}"
+        "no {kind} worked after {seconds:.1} s ({count} tried without a fault), although other operations did: {error}"
     );
-    Some((sentence, vain(record.fail_over.as_nanos() as u64) >= VAIN_TRIES_MIN))
+    Some((sentence, vain(record.fail_over.as_nanos() as u64).len() >= VAIN_TRIES_MIN))
 }
 
 /// Returns a decisive remark if each request of a conditional function succeeded. A system without the condition does the same.

@@ -53,10 +53,13 @@ pub(crate) fn slow(asked: Option<f64>, stats: &Stats, operations: &[Operation]) 
         *errors.entry(error).or_default() += 1;
     }
     let refused: usize = errors.values().sum();
+    let mut nodes = operations.iter().filter_map(|operation| operation.node.as_ref());
+    let has_one_node = nodes.next().is_some_and(|first| nodes.all(|node| node == first));
+    let advice = if has_one_node { "" } else { ". If only the leader serves, let the client follow it" };
     Some(match errors.into_iter().max_by_key(|(_, count)| *count) {
         Some((error, _)) if refused * REFUSED_SHARE >= operations.len() => format!(
             "{} % of the operations were refused, most often with `{error}`. Clients wait after a refusal, and did \
-             {rate:.0} operations a second, not {asked}. If only the leader serves, let the client follow it",
+             {rate:.0} operations a second, not {asked}{advice}",
             100 * refused / operations.len()
         ),
         _ => format!("the workload did {rate:.0} operations a second, and not the {asked} that --rate asks for"),
