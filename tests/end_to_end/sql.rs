@@ -9,7 +9,7 @@ use whitewater_model::{
     store::{RunDir, Sender, Statement},
 };
 use whitewater_plan::{Options, system_file};
-use whitewater_systems::databases::BuiltInFile;
+use whitewater_systems::described::databases::BuiltInFile;
 
 /// On a busy machine, a server may stand still for seconds.
 const PATIENT: &str = "--operation-timeout 10s --recovery 2m --seed 1";

@@ -2,7 +2,6 @@
 //!
 //! This crate may change with every version. Other projects use the crate `harness`.
 
-pub mod databases;
 pub mod described;
 pub mod doctor;
 pub mod etcd;

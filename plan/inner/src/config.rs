@@ -2,7 +2,7 @@
 //! the system's file, and then the built-in ones.
 
 pub use crate::options::SpanRange;
-use crate::{Options, promise, registry, toml_text};
+use crate::{Options, consistency::Consistency, registry, toml_text};
 use std::{collections::BTreeMap, path::Path, sync::LazyLock};
 use toml::{Table, Value};
 pub use whitewater_model::span::Span;
@@ -71,7 +71,7 @@ pub(crate) fn check(name: &str, value: &Value) -> Result<(), String> {
     check_name(name)?;
     let setting = typed(Table::from_iter([(name.to_owned(), value.clone())]))?.base;
     registry::WORKLOADS.find_all("workload", setting.workload.as_slice())?;
-    setting.consistency.as_deref().map(promise::Consistency::named).transpose()?;
+    setting.consistency.as_deref().map(Consistency::named).transpose()?;
     registry::nemeses().find_all("nemesis", &setting.nemesis.unwrap_or_default())?;
     registry::fault_kinds().find_all("kind of fault", &setting.skip_faults.unwrap_or_default()).map(drop)
 }

@@ -11,6 +11,7 @@ pub mod check;
 mod commands;
 pub mod conclusions;
 pub mod config;
+mod consistency;
 mod deprecated;
 pub mod fault_words;
 mod images;

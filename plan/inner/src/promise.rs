@@ -1,10 +1,6 @@
 //! The promise by which a test or a history is judged: which promises fit which data, and their checkers.
 
-mod consistency;
-
-pub(crate) use consistency::Consistency;
-
-use crate::registry;
+use crate::{consistency::Consistency, registry};
 use harness::released::released_workload;
 use serde_json::Value;
 use std::{sync::Arc, time::Duration};

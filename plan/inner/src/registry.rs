@@ -1,7 +1,7 @@
 //! The names of workloads, systems and other choices. A new workload or system needs a file of its own and an entry
 //! here. A new nemesis needs an entry in the harness's table of fault families.
 
-use crate::{Options, TestOptions, promise::Consistency};
+use crate::{Options, TestOptions, consistency::Consistency};
 use node::{crash_point::CrashPoint, raft::Bug};
 use serde_json::Value;
 use std::{borrow::Cow, sync::Arc, time::Duration};
@@ -22,7 +22,7 @@ use whitewater_model::{
     test::RunSpec,
 };
 use whitewater_systems::{
-    databases::BuiltInFile,
+    described::databases::BuiltInFile,
     etcd::{EtcdSystem, EtcdWireSystem},
     nats::NatsSystem,
     raft::{BlackBoxSystem, RaftSystem, WireSystem},
@@ -399,7 +399,7 @@ mod tests {
     #[test]
     fn a_copy_of_a_built_in_file_is_a_valid_system_file() {
         let folder = tempfile::tempdir().expect("a folder");
-        for file in whitewater_systems::databases::FILES {
+        for file in whitewater_systems::described::databases::FILES {
             let copy = folder.path().join("copy.toml");
             std::fs::write(&copy, file.text).expect("a file");
             assert_eq!(crate::system_file::chosen(&copy.to_string_lossy()).err(), None);

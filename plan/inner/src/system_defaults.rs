@@ -9,7 +9,7 @@ use whitewater_model::{
     span::Span,
     test::{HEALTH, Maelstrom, SystemFile, TEMPLATES},
 };
-use whitewater_systems::{databases::BuiltInFile, described::Pinned};
+use whitewater_systems::described::{Pinned, databases::BuiltInFile};
 
 /// The settings for which a file can have no default: they decide where the file and its runs are.
 const NOT_IN_FILE: [&str; 2] = ["system", "out"];

@@ -1,6 +1,8 @@
 //! Systems that their users describe in a file: how a node is started, when it is ready, and how clients reach it.
 
 mod command;
+#[doc(hidden)]
+pub mod databases;
 mod description;
 mod dump;
 mod http;

@@ -2,7 +2,8 @@
 
 use super::{Limits, Summed, as_promised, confirmed, fitting::fitting, history_file, is_served, usable, with_remarks};
 use crate::{
-    promise::{self, Consistency},
+    consistency::Consistency,
+    promise,
     registry::{self, models},
 };
 use serde_json::Value;

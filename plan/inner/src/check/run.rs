@@ -1,7 +1,7 @@
 //! Checks a run of this program again with the checkers of its workload and its promise.
 
 use super::{Limits, Summed, as_promised, confirmed, is_served, usable, with_remarks};
-use crate::promise::{self, Consistency};
+use crate::{consistency::Consistency, promise};
 use std::{collections::BTreeMap, fs, path::Path};
 use whitewater_engine::{
     assertions::has_content,
