@@ -86,6 +86,7 @@ fn each_kind_of_damage_is_a_violation() {
           UPDATE pg_index SET indisready = false WHERE indrelid = 'ww_lists'::regclass;
           INSERT INTO ww_lists VALUES (900000, 900000, 1, ' 1');
           UPDATE pg_index SET indisready = true WHERE indrelid = 'ww_lists'::regclass;
+          INSERT INTO ww_lists VALUES (900001, 900001, 1, ' 1');
           CREATE FUNCTION report() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE data_corrupted; END';
           CREATE TRIGGER report BEFORE UPDATE ON ww_lists FOR EACH ROW WHEN (new.id < 900000) EXECUTE FUNCTION report();
         """]"#;
