@@ -1,4 +1,4 @@
-//! What the clients know about the rows, and which row they delete next.
+//! The generator tracks the state of each row here, and chooses the next row to delete.
 //!
 //! An append to a deleted row would create it again. So a row is deleted only when its key is retired, and each append to
 //! it has succeeded or failed. A read must also have shown all of its elements, or the deletion would hide a lost one.

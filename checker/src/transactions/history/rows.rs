@@ -5,7 +5,7 @@
 
 use super::{History, Op};
 
-/// What one step learned about one row.
+/// One step's observation of one row.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct RowStep {
     pub function: Function,

@@ -17,7 +17,7 @@ struct Row<'a> {
 
 type State<'a> = BTreeMap<&'a str, Row<'a>>;
 
-/// What a statement did with one row.
+/// A statement's access to one row.
 struct Look {
     statement: usize,
     is_predicate: bool,
