@@ -31,14 +31,14 @@ pub fn operations(stats: &Stats, excused: u64) -> String {
     format!("{}{rate}: {} ok, {} failed, {others}", count(ok + fail + info), count(ok), count(fail))
 }
 
-/// Returns the availability, such as `98.2 % of operations got an answer · 2 outages over 500 ms, the
+/// Returns the availability, such as `98.2 % of operations were carried out · 2 outages over 500 ms, the
 /// longest 1.52 s, a majority was healthy for 310 ms of it`. A compare-and-set that found another value got an
 /// answer.
 pub fn availability(availability: &Availability) -> String {
     if availability.windows.is_empty() {
         return String::new();
     }
-    let succeeded = format!("{} of operations got an answer", percent(availability.success));
+    let succeeded = format!("{} of operations were carried out", percent(availability.success));
     let length = |gap: &Gap| gap.end.saturating_sub(gap.start);
     let Some(longest) = availability.gaps.iter().max_by_key(|gap| length(gap)) else {
         return format!("{succeeded} · no outage over {}", duration(availability.window));

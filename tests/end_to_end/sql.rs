@@ -107,7 +107,7 @@ fn each_kind_of_damage_is_a_violation() {
     assert!(violations.iter().filter(|it| it["property"] == "Index Agreement").count() > 1);
     let statements = statements(out.path());
     let audits = statements.lines().filter_map(Statement::parse).filter(|it| it.sender == Sender::Audit);
-    let missing = BTreeSet::from_iter(audits.filter(|it| it.answer == "(900000, 1, table, 1)").map(|it| it.sql));
+    let missing = BTreeSet::from_iter(audits.filter(|it| it.answer == "(900000, 1, 'table', 1)").map(|it| it.sql));
     assert_eq!(missing.len(), 9, "each index is read: {missing:#?}");
 }
 

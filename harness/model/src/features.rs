@@ -63,7 +63,12 @@ pub fn named(offered: &[Feature], names: &[String]) -> Result<Vec<String>, Strin
         }
         found.push(feature);
     }
-    Ok(sorted_names(&found))
+    match found.first() {
+        Some(other) if names.iter().any(|name| name.trim() == NONE) => {
+            Err(format!("{NONE} cannot be combined with {}", other.name))
+        }
+        _ => Ok(sorted_names(&found)),
+    }
 }
 
 fn sorted_names(features: &[&Feature]) -> Vec<String> {
@@ -88,5 +93,6 @@ mod tests {
         let chosen = |names: [&str; 2]| named(&offered, &names.map(str::to_owned));
         assert_eq!(chosen(["c", " a"]).unwrap(), ["a", "c"]);
         assert_eq!(chosen(["a", "b"]).unwrap_err(), "b cannot be combined with a");
+        assert_eq!(chosen(["none", "c"]).unwrap_err(), "none cannot be combined with c");
     }
 }

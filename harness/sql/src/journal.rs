@@ -87,8 +87,10 @@ impl Journal {
         for Entry { name, summary, .. } in entries.iter().filter(|entry| !entry.is_plain()) {
             let uses = self.uses.get(name.as_str()).copied().unwrap_or(0);
             add(&SituationKind::Feature(name).name(), summary, uses);
-            if let Some(error) = self.errors.get(name.as_str()).filter(|_| uses == 0) {
-                audit.gaps.push(Gap::skipped(Topic::FailedFeature { feature: name.clone() }, &format!(": {error}")));
+            if uses == 0 && self.start.is_some() {
+                let cause =
+                    self.errors.get(name.as_str()).map_or("no transaction or job with it has succeeded", |it| it);
+                audit.gaps.push(Gap::skipped(Topic::FailedFeature { feature: name.clone() }, &format!(": {cause}")));
             }
         }
         if entries.iter().any(|entry| entry.job.is_some()) {
@@ -101,5 +103,20 @@ impl Journal {
             audit.gaps.push(Gap::skipped(Topic::UnreadReplicas, &format!(": {error}")));
         }
         audit
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Dialect, selection::Selection};
+
+    #[test]
+    fn a_feature_that_never_ran_is_named_without_an_error() {
+        let entries = Selection::new(Dialect::Postgres, &["merge".to_owned()]).0;
+        let mut journal = Journal { start: Some(Instant::now()), ..Journal::default() };
+        assert!(journal.summed_up(&entries).gaps[0].sentence.contains("the feature merge never worked"));
+        journal.count(&entries);
+        assert!(journal.summed_up(&entries).gaps.is_empty());
     }
 }

@@ -45,7 +45,7 @@ pub fn availability(run: &Run) -> Markup {
         section #availability {
             h2 { "Availability" }
             div.tiles {
-                (tile(percent(availability.success), "of operations got an answer".into()))
+                (tile(percent(availability.success), "of operations were carried out".into()))
                 (tile(longest.map_or_else(|| "none".into(), duration), outages))
                 (tile(outage.recovery.map_or_else(|| "–".into(), duration), recovered))
                 (tile(count(results.stats.rate.round() as u64), "completed operations a second".into()))

@@ -103,7 +103,7 @@ faults        kill: 1 of 2 faults took effect · 1,205 messages dropped · no
     contains_all(
         &text,
         &[
-            "availability  98.2 % of operations got an answer ·",
+            "availability  98.2 % of operations were carried out ·",
             "recovery      outages during 2 of 4 faults; they lasted 550 ms (median)\n",
             "latency, ms            p50   p90   p99     max\n",
             "              read    0.84   1.7   8.1   1,204\n",

@@ -43,7 +43,7 @@ impl Reply {
     }
 }
 
-/// Formats it as `(4, 2, 17 19), (5, 1, 18)`, without the padding of large values.
+/// Formats it as `(4, 2, '17 19'), (5, 1, '18')`.
 impl fmt::Display for Reply {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let rows = match (self.rows.as_deref(), self.count) {
@@ -53,11 +53,23 @@ impl fmt::Display for Reply {
             (Some(rows), _) => rows,
         };
         for (position, row) in rows.iter().take(ROWS_SHOWN).enumerate() {
-            let separator = if position == 0 { "" } else { ", " };
-            write!(f, "{separator}({})", Vec::from_iter(row.join(", ").split_ascii_whitespace()).join(" "))?;
+            f.write_str(if position == 0 { "(" } else { ", (" })?;
+            for (column, value) in row.iter().enumerate() {
+                f.write_str(if column == 0 { "" } else { ", " })?;
+                write_value(f, value)?;
+            }
+            f.write_str(")")?;
         }
         if rows.len() > ROWS_SHOWN { write!(f, ", and {} more", rows.len() - ROWS_SHOWN) } else { Ok(()) }
     }
+}
+
+/// Writes a string in quotes, and without the padding of large values. No string of the table looks like a number.
+fn write_value(f: &mut fmt::Formatter<'_>, value: &str) -> fmt::Result {
+    if value == NULL || value.parse::<f64>().is_ok() {
+        return f.write_str(value);
+    }
+    write!(f, "'{}'", Vec::from_iter(value.split_ascii_whitespace()).join(" "))
 }
 
 pub(crate) struct Connection {

@@ -10,7 +10,7 @@ use mysql_common::{
     packets::{AuthPlugin, AuthSwitchRequest, ErrPacket, HandshakePacket, HandshakeResponse},
     proto::{MySerialize, codec::PacketCodec},
 };
-use std::{fmt::Display, io};
+use std::io;
 use tokio::io::AsyncWriteExt;
 
 const CAPABILITIES: CapabilityFlags = CapabilityFlags::CLIENT_PROTOCOL_41
@@ -31,10 +31,10 @@ pub(super) async fn log_in(socket: &mut Socket, login: &Login) -> Result<(), Err
     let mut exchange = Exchange::new(socket);
     let greeting = exchange.next().await?;
     let greeting: HandshakePacket<'_> = ParseBuf(&greeting).parse(()).map_err(garbled)?;
-    let plugin = greeting.auth_plugin().unwrap_or(AuthPlugin::MysqlNativePassword);
+    let mut plugin = greeting.auth_plugin().unwrap_or(AuthPlugin::MysqlNativePassword);
     let mut secret = Secret { password: &login.password, nonce: greeting.nonce() };
-    let mut method = AuthProc::init(&plugin).map_err(unsupported)?;
-    let proof = method.run(&secret, &secret.nonce).map_err(unsupported)?;
+    let mut method = AuthProc::init(&plugin).map_err(|_| unsupported(&plugin))?;
+    let proof = method.run(&secret, &secret.nonce).map_err(|_| unsupported(&plugin))?;
     let (user, database) = (Some(login.user.as_bytes()), Some(login.database.as_bytes()));
     let mut response = Vec::new();
     HandshakeResponse::new(
@@ -42,7 +42,7 @@ pub(super) async fn log_in(socket: &mut Socket, login: &Login) -> Result<(), Err
         VERSION,
         user,
         database,
-        Some(plugin),
+        Some(plugin.clone()),
         CAPABILITIES,
         None,
         MESSAGE_BYTES_MAX as u32,
@@ -55,13 +55,14 @@ pub(super) async fn log_in(socket: &mut Socket, login: &Login) -> Result<(), Err
             [OK, ..] => return Ok(()),
             [END, ..] => {
                 let switch: AuthSwitchRequest<'_> = ParseBuf(&packet).parse(()).map_err(garbled)?;
-                method = AuthProc::init(&switch.auth_plugin()).map_err(unsupported)?;
+                plugin = switch.auth_plugin().into_owned();
+                method = AuthProc::init(&plugin).map_err(|_| unsupported(&plugin))?;
                 secret.nonce = switch.plugin_data().to_vec();
                 &secret.nonce
             }
             [MORE_DATA, data @ ..] | data => data,
         };
-        let answer = method.run(&secret, challenge).map_err(unsupported)?;
+        let answer = method.run(&secret, challenge).map_err(|_| unsupported(&plugin))?;
         if let Some(data) = answer.data() {
             exchange.send(data).await?;
         }
@@ -96,9 +97,12 @@ fn row(mut packet: ParseBuf<'_>) -> io::Result<Vec<String>> {
     Ok(values)
 }
 
-fn unsupported(error: impl Display) -> Error {
+fn unsupported(plugin: &AuthPlugin<'_>) -> Error {
     let advice = "give the user mysql_native_password or caching_sha2_password";
-    Error::Login(format!("clients lack the method of authentication that the server demands ({error}), so {advice}"))
+    Error::Login(format!(
+        "clients cannot authenticate with {}, which the server demands, so {advice}",
+        text(plugin.as_bytes())
+    ))
 }
 
 /// The packets of one command, which are numbered from 0.
