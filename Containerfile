@@ -1,4 +1,4 @@
-# An image with the program `whitewater`, and with Python for the tutorial. See docs/containers.md.
+# An image with the program `whitewater`, and with Python for the tutorial. See docs/guides/containers.md.
 # BASE needs the glibc of BUILDER, or a later one.
 ARG BUILDER=docker.io/library/rust:1.95-bookworm
 ARG BASE=docker.io/library/debian:bookworm-slim

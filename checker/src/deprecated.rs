@@ -1,4 +1,4 @@
-//! Items that only earlier releases documented. See docs/compatibility.md.
+//! Items that only earlier releases documented. See docs/reference/compatibility.md.
 //! The items of each module here are exported by the module of the same name, or by the root of the crate.
 #![allow(deprecated)]
 
@@ -22,7 +22,7 @@ pub mod availability {
     pub use crate::service::{AvailabilityRule, availability, availability_rule::NAME};
 }
 
-#[deprecated(note = "see docs/compatibility.md")]
+#[deprecated(note = "see docs/reference/compatibility.md")]
 pub mod root {
     pub use crate::history::MISMATCH;
 

@@ -7,7 +7,7 @@
 #
 # The job is privileged, because a container otherwise refuses the sandbox its namespaces, its own /proc, /dev/net/tun and
 # /dev/fuse. So its Kubernetes namespace must allow privileged pods, and user 1000 must be able to write to the volume.
-# docs/limits.md says what the machines must allow. Try them with `command: [whitewater, doctor]` and `completions: 1`.
+# docs/reference/limitations.md says what the machines must allow. Try them with `command: [whitewater, doctor]` and `completions: 1`.
 apiVersion: batch/v1
 kind: Job
 metadata:

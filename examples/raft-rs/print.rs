@@ -1,4 +1,4 @@
-//! Prints the messages of raft-rs 0.7 for `messages = "printed"`; see docs/raft.md. Copy it into your server.
+//! Prints the messages of raft-rs 0.7 for `messages = "printed"`; see docs/reference/raft.md. Copy it into your server.
 //!
 //! Call `print` for each message of a `Ready` just before you send it. The IDs of the nodes must be their numbers.
 //! raft-rs forbids using an ID again, so a node that returns needs a new one: print its number in place of that ID.

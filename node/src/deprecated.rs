@@ -1,4 +1,4 @@
-//! Items that only earlier releases documented. See docs/compatibility.md.
+//! Items that only earlier releases documented. See docs/reference/compatibility.md.
 
 use crate::{kv::Store, server::ByteSize};
 

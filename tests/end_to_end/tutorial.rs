@@ -1,9 +1,9 @@
-//! Follows `docs/tutorial.md`: runs the commands of its `sh` blocks, and applies the repair in its `python` block.
+//! Follows `docs/guides/tutorial.md`: runs the commands of its `sh` blocks, and applies the repair in its `python` block.
 
 use super::{stderr, stdout, whitewater};
 use std::{fs, path::Path, process::Command};
 
-const PAGE: &str = include_str!("../../docs/tutorial.md");
+const PAGE: &str = include_str!("../../docs/guides/tutorial.md");
 
 /// The repair replaces the last function of this file.
 const REPAIRED: &str = "commands/helper_counter.py";

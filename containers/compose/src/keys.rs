@@ -185,7 +185,7 @@ mod tests {
 
     #[test]
     fn the_manual_has_each_key_of_a_service_under_its_treatment() {
-        let manual = include_str!("../../../docs/compose.md");
+        let manual = include_str!("../../../docs/reference/compose.md");
         for (names, treatment) in SERVICE {
             let heading = match treatment {
                 Translated | Fields(_) | Each(_) => "Translated",

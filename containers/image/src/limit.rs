@@ -1,7 +1,7 @@
 use crate::Problem;
 use std::{fmt, io::Read};
 
-/// The limits that docs/images.md states.
+/// The limits that docs/reference/images.md states.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Limit {
     Bytes,

@@ -26,7 +26,7 @@ pub(crate) struct Places {
 }
 
 impl Cache {
-    /// `reference` is a name, or a path relative to `base`: see docs/images.md. It blocks while it unpacks.
+    /// `reference` is a name, or a path relative to `base`: see docs/reference/images.md. It blocks while it unpacks.
     pub fn load(&self, reference: &str, base: &Path, progress: &mut dyn FnMut(Progress)) -> Result<Image, Error> {
         let paths = env::var_os("WHITEWATER_IMAGES").unwrap_or_default();
         let places = Places {

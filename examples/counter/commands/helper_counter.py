@@ -1,4 +1,4 @@
-"""A counter in a file. It has a bug, which docs/tutorial.md finds and repairs."""
+"""A counter in a file. It has a bug, which docs/guides/tutorial.md finds and repairs."""
 
 import os
 

@@ -192,7 +192,7 @@ mod tests {
 
     #[test]
     fn the_manual_lists_each_feature_in_its_group() {
-        let manual = include_str!("../../../docs/sql.md");
+        let manual = include_str!("../../../docs/reference/sql.md");
         for (dialect, own_column) in [(Dialect::Postgres, 3), (Dialect::Mysql, 4)] {
             let entries = &Catalog::of(dialect).optional;
             let names = BTreeSet::from_iter(entries.iter().map(|entry| &entry.name));

@@ -1,4 +1,4 @@
-//! Items that only earlier releases documented. See docs/compatibility.md.
+//! Items that only earlier releases documented. See docs/reference/compatibility.md.
 //! Each module here is exported under its name, or by the module of that name.
 
 pub mod cluster;

@@ -1,4 +1,4 @@
-//! Methods that only earlier releases documented. See docs/compatibility.md.
+//! Methods that only earlier releases documented. See docs/reference/compatibility.md.
 
 use crate::{
     bugs::{Row, Runs},

@@ -189,7 +189,7 @@ mod tests {
 
     #[test]
     fn the_guide_shows_a_schedule() {
-        let guide = include_str!("../../../docs/faults.md");
+        let guide = include_str!("../../../docs/reference/schedules.md");
         let example = guide.split("```toml\n").nth(1).and_then(|rest| rest.split("```").next()).expect("an example");
         assert!(
             include_str!("../../../examples/by-hand.toml").ends_with(example),

@@ -1,10 +1,10 @@
-//! Follows `docs/applications.md`: runs the commands of its `sh` blocks, and applies the repair in its `python` block.
+//! Follows `docs/guides/application.md`: runs the commands of its `sh` blocks, and applies the repair in its `python` block.
 
 use super::assert_has;
 use crate::{stderr, stdout, tutorial::blocks, whitewater};
 use std::fs;
 
-const PAGE: &str = include_str!("../../../docs/applications.md");
+const PAGE: &str = include_str!("../../../docs/guides/application.md");
 /// For each command: the options that make it independent of the machine's load, its exit code, and texts of its output.
 const EXPECTED: [(&str, i32, &[&str]); 4] = [
     ("", 0, &["worker.py"]),

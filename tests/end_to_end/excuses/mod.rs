@@ -1,4 +1,4 @@
-//! The rules of `docs/excuses.md` in simulations: programs that must fail, and their twins that must pass.
+//! The rules of `docs/reference/verdicts.md` in simulations: programs that must fail, and their twins that must pass.
 
 use super::{commands::machine, latest, small_system::SmallSystem};
 use serde_json::Value;

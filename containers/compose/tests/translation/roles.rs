@@ -140,7 +140,7 @@ fn the_extension_wins() {
 #[test]
 fn the_examples_of_the_manual_have_no_warning() {
     let examples = Vec::from_iter(
-        include_str!("../../../../docs/compose.md").split("```").filter_map(|it| it.strip_prefix("yaml")),
+        include_str!("../../../../docs/reference/compose.md").split("```").filter_map(|it| it.strip_prefix("yaml")),
     );
     assert!(!examples.is_empty());
     for example in examples {

@@ -3,7 +3,7 @@
 use super::DataType;
 use crate::history::{Operation, Outcome};
 
-/// `docs/client-protocol.md` has the values of the operations.
+/// `docs/reference/client-protocol.md` has the values of the operations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OperationKind {
     /// The reads and updates of a type of data.

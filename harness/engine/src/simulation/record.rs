@@ -300,7 +300,7 @@ impl Record {
             sentences.push(format!(
                 "No file that the programs have opened has changed. A program may depend on the value of an environment \
                  variable, {files}. Or it uses the instruction `rdrand` where the simulator misses it, or another fact \
-                 of the machine that docs/limits.md lists",
+                 of the machine that docs/reference/limitations.md lists",
             ));
         }
         if self.user() == User::Root && User::usual() != User::Root {

@@ -1,4 +1,4 @@
-//! All rules that excuse the end of a program. `docs/excuses.md` has the same table for users.
+//! All rules that excuse the end of a program. `docs/reference/verdicts.md` has the same table for users.
 
 use super::{Manner, Weight};
 use serde::{Deserialize, Serialize};
@@ -135,7 +135,7 @@ mod tests {
             (Manner::Deadlock, "deadlock"),
             (Manner::Hang, "hang"),
         ];
-        let rows = include_str!("../../../../docs/excuses.md").lines().filter(|line| line.starts_with("| `"));
+        let rows = include_str!("../../../../docs/reference/verdicts.md").lines().filter(|line| line.starts_with("| `"));
         assert_eq!(rows.clone().count(), Rule::ALL.len());
         for (rule, row) in Rule::ALL.into_iter().zip(rows) {
             let allowed = Vec::from_iter(manners.iter().filter(|(it, _)| rule.allows(*it)).map(|(_, word)| *word));

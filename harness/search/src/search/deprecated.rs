@@ -1,4 +1,4 @@
-//! Items that only earlier releases documented, and that need private parts of the search. See docs/compatibility.md.
+//! Items that only earlier releases documented, and that need private parts of the search. See docs/reference/compatibility.md.
 #![allow(deprecated)]
 
 use super::{

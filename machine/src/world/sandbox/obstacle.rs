@@ -89,7 +89,7 @@ fn fix(step: &str, error: &io::Error) -> String {
     let lacks_driver = matches!(error.raw_os_error(), Some(libc::ENODEV | libc::EOPNOTSUPP));
     if is_container() && !lacks_driver {
         let remedy = remedy_in_container(step, device.map(|(_, device)| device), error);
-        let options = format!("start the container with {remedy}; docs/containers.md has all options");
+        let options = format!("start the container with {remedy}; docs/guides/containers.md has all options");
         return setting
             .map_or(options.clone(), |command| format!("{options}, and before, on the machine itself: {command}"));
     }

@@ -1,4 +1,4 @@
-//! The notes on verdicts that are stricter than Maelstrom's. Each has a row in docs/maelstrom.md.
+//! The notes on verdicts that are stricter than Maelstrom's. Each has a row in docs/reference/maelstrom.md.
 
 use super::models::Demand;
 use serde_json::Value;
