@@ -2,6 +2,9 @@ use crate::Problem;
 use std::{fmt, io::Read};
 
 /// The limits that docs/reference/images.md states.
+///
+/// The layers' digests and then these limits are checked before any file is written. Only directories without an entry
+/// of their own are counted later.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Limit {
     Bytes,

@@ -197,7 +197,10 @@ mod tests {
 
     #[test]
     fn the_examples_of_the_reference_are_valid() {
-        let page = include_str!("../../../docs/reference/system-file.md");
+        let page = concat!(
+            include_str!("../../../docs/reference/system-file.md"),
+            include_str!("../../../docs/reference/roles.md")
+        );
         let mut blocks: Vec<&str> =
             page.split("```toml\n").skip(1).filter_map(|rest| rest.split("```").next()).collect();
         read(blocks[0]).map(drop).expect("the smallest file");
