@@ -1,4 +1,4 @@
-# Tests every change to Whitewater itself. docs/reference/ci.md has a workflow for other repositories.
+# Tests every change to Whitewater itself. docs/guides/ci.md has a workflow for other repositories.
 name: release gate
 on:
   push:

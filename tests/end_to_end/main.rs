@@ -43,6 +43,8 @@ mod fail_overs;
 mod file_systems;
 mod first_screen;
 mod folder;
+#[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
+mod guides;
 mod help;
 mod hosts;
 mod identity;
@@ -98,8 +100,6 @@ mod stacks;
 mod starts;
 mod stops;
 mod systems;
-#[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
-mod tutorial;
 mod up;
 mod workloads;
 mod works_again;

@@ -12,9 +12,9 @@ use whitewater_systems::protocol::program::all_requests;
 
 const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 
-/// Returns the cells of each row of all tables on a page of `docs/` whose first line begins with `header`.
+/// Returns the cells of each row of all tables on a page of the reference whose first line begins with `header`.
 fn rows(page: &str, header: &str) -> Vec<Vec<String>> {
-    let text = fs::read_to_string(Path::new(ROOT).join("docs").join(page)).expect("the page exists");
+    let text = fs::read_to_string(Path::new(ROOT).join("docs/reference").join(page)).expect("the page exists");
     let tables = text.split("\n\n").filter(|paragraph| paragraph.starts_with(header));
     let cells = |row: &str| row.split('|').skip(1).map(|cell| cell.trim().to_owned()).collect();
     tables.flat_map(|table| table.lines().skip(2)).map(cells).collect()
@@ -28,7 +28,7 @@ fn assert_column(page: &str, header: &str, column: usize, expected: &BTreeSet<St
     let found: BTreeSet<String> = names.map(str::to_owned).collect();
     let missing = Vec::from_iter(expected.difference(&found));
     let surplus = Vec::from_iter(found.difference(expected));
-    assert!(found == *expected, "docs/{page}, table `{header}`: missing {missing:?}, surplus {surplus:?}");
+    assert!(found == *expected, "{page}, table `{header}`: missing {missing:?}, surplus {surplus:?}");
 }
 
 /// Returns the names that `list` prints for this kind.
@@ -40,7 +40,7 @@ fn listed(kind: &str) -> BTreeSet<String> {
 
 #[test]
 fn the_table_of_workloads_is_exact() {
-    assert_column("testing.md", "| workload |", 0, &listed("workloads"));
+    assert_column("test.md", "| workload |", 0, &listed("workloads"));
 }
 
 #[test]
@@ -103,19 +103,30 @@ fn the_table_of_nemeses_is_exact() {
 
 #[test]
 fn the_table_of_exit_codes_is_exact() {
-    let found = Vec::from_iter(rows("testing.md", "| code |").iter().map(|row| format!("{} {}", row[0], row[1])));
+    let found = Vec::from_iter(rows("test.md", "| code |").iter().map(|row| format!("{} {}", row[0], row[1])));
     let table = Exit::table();
     let lines = table.lines().filter(|line| line.starts_with(' '));
     assert_eq!(found, Vec::from_iter(lines.map(|line| line.trim().replacen("  ", " ", 1))));
 }
 
-/// Returns the Markdown files at or below a path.
-fn pages(path: &Path) -> Vec<PathBuf> {
+/// Returns the files at or below a path.
+fn files(path: &Path) -> Vec<PathBuf> {
     match fs::read_dir(path) {
-        Ok(entries) => entries.flat_map(|entry| pages(&entry.expect("an entry").path())).collect(),
-        Err(_) if path.extension().is_some_and(|extension| extension == "md") => vec![path.to_owned()],
-        Err(_) => Vec::new(),
+        Ok(entries) => entries.flat_map(|entry| files(&entry.expect("an entry").path())).collect(),
+        Err(_) => vec![path.to_owned()],
     }
+}
+
+/// Returns the files of the project that have one of these extensions, except for the end-to-end tests.
+fn project_files(extensions: &[&str]) -> Vec<PathBuf> {
+    // Other folders hold builds, runs and what a user has tried in the clone.
+    let is_ours = |path: &PathBuf| {
+        let is_listed = ["containers", "docs", "examples", "src"].iter().any(|it| path.ends_with(it));
+        is_listed || path.is_file() || path.join("Cargo.toml").exists()
+    };
+    let top = fs::read_dir(ROOT).expect("the repository").map(|entry| entry.expect("an entry").path());
+    let has_extension = |path: &PathBuf| extensions.iter().any(|it| path.extension() == Some(it.as_ref()));
+    top.filter(is_ours).flat_map(|path| files(&path)).filter(has_extension).collect()
 }
 
 /// Returns the text of a page without its blocks of code.
@@ -132,27 +143,61 @@ fn anchors(page: &Path) -> Vec<String> {
     prose(page).lines().filter(|line| line.starts_with('#')).map(anchor).collect()
 }
 
+fn leads_somewhere(page: &Path, link: &str) -> bool {
+    let (file, anchor) = link.split_once('#').unwrap_or((link, ""));
+    let target = if file.is_empty() { page.to_owned() } else { page.with_file_name(file) };
+    target.exists() && (anchor.is_empty() || anchors(&target).iter().any(|known| known == anchor))
+}
+
 #[test]
 fn each_relative_link_leads_to_a_file_and_a_heading() {
-    // Other folders hold builds, runs and what a user has tried in the clone.
-    let is_ours = |path: &PathBuf| {
-        path.is_file() || path.join("Cargo.toml").exists() || ["docs", "examples"].iter().any(|it| path.ends_with(it))
-    };
-    let top = fs::read_dir(ROOT).expect("the repository").map(|entry| entry.expect("an entry").path());
-    let pages = Vec::from_iter(top.filter(is_ours).flat_map(|path| pages(&path)));
+    let pages = project_files(&["md"]);
     assert!(pages.iter().any(|page| page.ends_with("node/tests/README.md")), "{pages:?}");
 
     let mut broken = Vec::new();
     for page in &pages {
         let text = prose(page);
         let links = text.split("](").skip(1).filter_map(|rest| rest.split(')').next());
-        for link in links.filter(|link| !link.contains("://")) {
-            let (file, anchor) = link.split_once('#').unwrap_or((link, ""));
-            let target = if file.is_empty() { page.clone() } else { page.with_file_name(file) };
-            if !target.exists() || !anchor.is_empty() && !anchors(&target).iter().any(|known| known == anchor) {
-                broken.push(format!("{}: {link}", page.display()));
-            }
+        for link in links.filter(|link| !link.contains("://") && !leads_somewhere(page, link)) {
+            broken.push(format!("{}: {link}", page.display()));
         }
     }
     assert!(broken.is_empty(), "broken links:\n{}", broken.join("\n"));
+}
+
+#[test]
+fn each_page_that_a_message_a_comment_or_an_example_names_exists() {
+    let readme = Path::new(ROOT).join("README.md");
+    let mut links = BTreeSet::new();
+    for file in project_files(&["rs", "toml", "py", "yaml", "yml"]) {
+        let bytes = fs::read(&file).expect("a file");
+        let text = String::from_utf8_lossy(&bytes);
+        let words = text.split(|letter: char| !letter.is_alphanumeric() && !"/.#-_".contains(letter));
+        for link in words.filter(|word| word.starts_with("docs/")).map(|word| word.trim_end_matches('.')) {
+            assert!(leads_somewhere(&readme, link), "{}: {link}", file.display());
+            links.insert(link.to_owned());
+        }
+    }
+    assert!(links.contains("docs/guides/containers.md"), "{links:?}");
+}
+
+#[test]
+fn the_contents_list_each_page() {
+    let docs = Path::new(ROOT).join("docs");
+    let contents = prose(&docs.join("SUMMARY.md"));
+    for page in project_files(&["md"]).iter().filter_map(|page| page.strip_prefix(&docs).ok()) {
+        assert!(page.ends_with("SUMMARY.md") || contents.contains(&format!("]({})", page.display())), "{page:?}");
+    }
+}
+
+#[test]
+fn the_program_has_each_message_of_the_troubleshooting_guide() {
+    let source = String::from_iter(project_files(&["rs"]).iter().map(|file| fs::read_to_string(file).expect("text")));
+    let page = prose(&Path::new(ROOT).join("docs/guides/troubleshooting.md"));
+    let messages = Vec::from_iter(page.lines().filter_map(|line| line.strip_prefix("### `")?.strip_suffix('`')));
+    assert!(!messages.is_empty());
+    for message in messages {
+        let has_message = |line: &str| message.split('…').all(|part| line.contains(part.trim()));
+        assert!(source.lines().any(has_message), "no line of the source has `{message}`");
+    }
 }

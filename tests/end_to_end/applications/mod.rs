@@ -1,6 +1,5 @@
 //! Applications on a database: faults at messages and on the links of scripts, dependencies, supervisors and hangs.
 
-mod guide;
 mod stories;
 mod suites;
 

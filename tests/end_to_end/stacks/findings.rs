@@ -1,6 +1,7 @@
 //! Violations in stacks, and their replays.
 
 use super::{Config, Stack, shell, words};
+use crate::guides::{FIXED_SEARCH, Reader};
 use std::fs;
 
 const SERVER: &str = r#"#!/bin/sh
@@ -49,14 +50,33 @@ fn a_template_in_an_image_fails_and_replays_with_its_own_image_or_its_packed_fil
     assert!(said.contains("the sum is wrong") && said.contains("exact: the same fingerprint"), "{said}");
 }
 
-#[test]
-#[ignore = "needs BusyBox, Python, curl and a sandbox"]
-fn the_example_charges_an_order_twice_until_it_is_repaired() {
+fn with_python_image() -> Stack {
     let stack = Stack::new();
     let library = shell("/usr/bin/python3 -c 'import os; print(os.path.dirname(os.__file__))'");
     let parts = shell(&format!("ls -d {}/* | grep -vE '/(config-.*|test)$' | xargs", library.trim()));
     stack.install(&format!("/usr/bin/python3 {}", parts.trim()));
     stack.build("python:3-slim", &Config::default());
+    stack
+}
+
+#[test]
+#[ignore = "needs BusyBox, Python, curl and a sandbox"]
+fn the_guide_finds_and_repairs_the_double_charge() {
+    let stack = with_python_image();
+    let mut reader = Reader::of("compose");
+    reader.set_variable("WHITEWATER_IMAGES", stack.path("images"));
+    reader.set_variable("WHITEWATER_CACHE", stack.path("cache"));
+    reader.run("", &[0], &["under test", "ok start:"]);
+    reader.run(FIXED_SEARCH, &[1], &["was charged more than once"]);
+    reader.run("--budget 15m", &[0], &["What happened to `order-", "FAULT"]);
+    reader.run("", &[0], &["the same faults now pass"]);
+    reader.finish();
+}
+
+#[test]
+#[ignore = "needs BusyBox, Python, curl and a sandbox"]
+fn the_example_charges_an_order_twice_until_it_is_repaired() {
+    let stack = with_python_image();
     assert!(stack.run("init compose", 0).contains("--system ./compose.yaml"));
     let fault = "nemesis = 'pause', nodes = ['n1'], start = '500ms', duration = '1500ms'";
     stack.write("project/faults.toml", &format!("version = 1\nfaults = [{{ {fault} }}]"));

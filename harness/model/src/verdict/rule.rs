@@ -135,7 +135,8 @@ mod tests {
             (Manner::Deadlock, "deadlock"),
             (Manner::Hang, "hang"),
         ];
-        let rows = include_str!("../../../../docs/reference/verdicts.md").lines().filter(|line| line.starts_with("| `"));
+        let rows =
+            include_str!("../../../../docs/reference/verdicts.md").lines().filter(|line| line.starts_with("| `"));
         assert_eq!(rows.clone().count(), Rule::ALL.len());
         for (rule, row) in Rule::ALL.into_iter().zip(rows) {
             let allowed = Vec::from_iter(manners.iter().filter(|(it, _)| rule.allows(*it)).map(|(_, word)| *word));

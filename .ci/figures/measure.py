@@ -1,0 +1,121 @@
+"""Measures the figures of docs/figures.md, one after the other. The machine should be idle."""
+
+import argparse
+import json
+import re
+import resource
+import shutil
+import signal
+import subprocess
+import time
+from fnmatch import fnmatch
+from pathlib import Path
+from typing import Any
+
+import tomllib
+
+Entry = dict[str, Any]
+
+HERE = Path(__file__).resolve().parent
+PROJECT = HERE.parent.parent
+# A search gives consecutive seeds to its trials, so the seeds of two searches are far apart.
+SEED_DISTANCE = 10_000
+
+
+def installed(package: str, out: Path) -> str:
+    """Returns the directory with the programs of a conda-forge package, such as `postgresql=12.3`."""
+    prefix = out / "packages" / package.replace("=", "-")
+    if not (prefix / "bin").exists():
+        options = ["-q", "-y", "--override-channels", "-c", "conda-forge"]
+        subprocess.run(["micromamba", "create", *options, "-p", prefix, package], check=True)
+    return str(prefix / "bin")
+
+
+def symptoms(search: Path) -> list[str]:
+    """Returns a line for each symptom so far, as `CHECKER: PROPERTY: SUMMARY [FEATURES]`."""
+    lines = []
+    try:
+        for finding in json.loads((search / "search.json").read_bytes())["findings"]:
+            for number, case in enumerate(finding["cases"], start=1):
+                folder = search / "findings" / str(finding["number"])
+                if number > 1:
+                    folder /= f"symptoms/{number}"
+                features = " ".join(json.loads((folder / "run/test.json").read_bytes()).get("features", []))
+                symptom = case["symptom"]
+                lines.append(f"{symptom['checker']}: {symptom['property']}: {case['summary']} [{features}]")
+    except (FileNotFoundError, json.JSONDecodeError):
+        pass  # The search is writing these files, and the next call reads them.
+    return lines
+
+
+def wait_for_symptom(search: subprocess.Popen[bytes], folder: Path, pattern: str) -> float | None:
+    """Interrupts the search at the symptom, and returns the seconds until then."""
+    start = time.monotonic()
+    while True:
+        has_ended = search.poll() is not None
+        if any(re.search(pattern, line) for line in symptoms(folder)):
+            search.send_signal(signal.SIGINT)
+            return round(time.monotonic() - start, 1)
+        if has_ended:
+            return None
+        time.sleep(0.5)
+
+
+def children_cpu_s() -> float:
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return usage.ru_utime + usage.ru_stime
+
+
+def measure(program: Path, entry: Entry, seed: int, folder: Path) -> Entry:
+    words = [re.sub(r"\{(.*)\}", lambda it: installed(it[1], folder.parent), word) for word in entry["run"].split()]
+    if words[0] != "bench":
+        words += ["--seed", str(seed), "--out", str(folder)]
+    shutil.rmtree(folder, ignore_errors=True)
+    folder.mkdir(parents=True)
+
+    result: Entry = {}
+    cpu_s = children_cpu_s()
+    with (folder / "output.txt").open("w") as output:
+        process = subprocess.Popen([program, *words], cwd=PROJECT, stdout=output, stderr=output)
+        if "symptom" in entry:
+            result["found_after_s"] = wait_for_symptom(process, folder / "search", entry["symptom"])
+        result["exit_code"] = process.wait()
+    if process.returncode in (254, 255):
+        raise SystemExit(f"nothing was measured; see {folder}/output.txt")
+    result["cpu_s"] = round(children_cpu_s() - cpu_s, 1)
+    if words[0] == "search":
+        state = json.loads((folder / "search/search.json").read_bytes())
+        result["trials"] = state["trials"]
+        result["undecided"] = state["account"]["undecided"]
+        result["symptoms"] = symptoms(folder / "search")
+    return result
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("program", type=Path, help="a release build of whitewater")
+    parser.add_argument("out", type=Path, help="the folder for the results; those that it has are not measured again")
+    parser.add_argument("names", nargs="*", default=["*"], help="entries of figures.toml, such as 'bug.*'")
+    parser.add_argument("--seed", type=int, required=True, help="choose one that no tuning has used")
+    options = parser.parse_intermixed_args()
+
+    groups = tomllib.loads((HERE / "figures.toml").read_text())
+    entries = {f"{group}.{name}": entry for group, table in groups.items() for name, entry in table.items()}
+    for pattern in options.names:
+        if not any(fnmatch(name, pattern) for name in entries):
+            parser.error(f"figures.toml has no entry {pattern}")
+    chosen = [name for pattern in options.names for name in entries if fnmatch(name, pattern)]
+
+    # The entries take turns, so that a slow hour of the machine does not hit all runs of one.
+    runs = [(turn, name) for name in chosen for turn in range(entries[name].get("times", 1))]
+    for turn, name in sorted(runs, key=lambda run: run[0]):
+        seed = options.seed + turn * SEED_DISTANCE
+        folder = options.out.resolve() / f"{name}-{seed}"
+        saved = folder / "result.json"
+        if not saved.exists():
+            saved.write_text(json.dumps(measure(options.program.resolve(), entries[name], seed, folder)))
+        print(folder.name, saved.read_text(), flush=True)
+
+
+if __name__ == "__main__":
+    main()
