@@ -8,11 +8,10 @@ import shutil
 import signal
 import subprocess
 import time
+import tomllib
 from fnmatch import fnmatch
 from pathlib import Path
 from typing import Any
-
-import tomllib
 
 Entry = dict[str, Any]
 

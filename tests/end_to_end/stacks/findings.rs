@@ -66,7 +66,7 @@ fn the_guide_finds_and_repairs_the_double_charge() {
     let mut reader = Reader::of("compose");
     reader.set_variable("WHITEWATER_IMAGES", stack.path("images"));
     reader.set_variable("WHITEWATER_CACHE", stack.path("cache"));
-    reader.run("", &[0], &["under test", "ok start:"]);
+    reader.run("", &[0], &["under test", "ok commands:"]);
     reader.run(FIXED_SEARCH, &[1], &["was charged more than once"]);
     reader.run("--budget 15m", &[0], &["What happened to `order-", "FAULT"]);
     reader.run("", &[0], &["the same faults now pass"]);
