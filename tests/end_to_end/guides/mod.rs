@@ -65,7 +65,7 @@ fn the_raft_without_its_election_restriction_fails() {
 fn postgres_keeps_its_own_isolation_level_and_no_stronger_one() {
     let mut reader = Reader::of("sql");
     reader.run(&format!("{FIXED_TEST} --features upsert"), &[0], &["✓ VALID"]);
-    reader.run("--seed 1 --rate 0 --deterministic", &[1], &["✗ INVALID G2", "proof.txt"]);
+    reader.run("--seed 1 --rate 0 --deterministic", &[1], &["✗ INVALID as serializable: G2", "proof.txt"]);
 
     let versions = fs::read_dir("/usr/lib/postgresql").expect("Debian's PostgreSQL");
     let programs = versions.map(|version| version.expect("a version").path().join("bin"));
@@ -100,8 +100,8 @@ fn the_worker_fails_is_repaired_and_passes() {
 #[ignore = "needs a sandbox and Python"]
 fn the_gate_passes_fails_and_leaves_an_exact_replay() {
     let mut reader = Reader::of("ci");
-    reader.run("", &[0], &["✓ VALID"]);
-    reader.run("", &[1], &["✗ INVALID"]);
+    reader.run("", &[0], &["all 4 of 4"]);
+    reader.run("", &[1], &["a violation was found"]);
     reader.run("--seed 1 --trials 60 --jobs 1", &[1], &[]);
     reader.run("", &[1], &[EXACT]);
     reader.finish();
@@ -122,7 +122,7 @@ fn a_failure_is_explained_reproduced_and_shrunk() {
 #[ignore = "needs a sandbox and Python"]
 fn a_search_lists_its_findings_or_says_how_far_it_got() {
     let mut reader = Reader::of("search");
-    reader.run(&format!("{FIXED_SEARCH} --fail-fast"), &[1], &["✗ 1", "whitewater explain", "✗ INVALID"]);
+    reader.run(FIXED_SEARCH, &[1], &["✗ 1", "whitewater explain", "✗ INVALID"]);
     // So few trials may prove nothing.
     reader.run("--seed 1 --trials 6 --jobs 1 --deterministic", &[0, 4], &["kinds of faults", "crash points"]);
     reader.finish();
