@@ -114,7 +114,7 @@ fn a_failure_is_explained_reproduced_and_shrunk() {
     reader.run("--seed 1", &[1], &[]);
     reader.run("", &[0], &["violated Linearizability", "What happened"]);
     reader.run("", &[1], &[EXACT]);
-    reader.run("", &[0], &["still happens with", "to reproduce it, run"]);
+    reader.run("", &[1], &["still happens with", "to reproduce it, run"]);
     reader.finish();
 }
 
