@@ -143,7 +143,7 @@ pub fn in_row(fault: &Fault) -> &str {
 /// Returns a description of a fault without repetitions, such as `partition halves: n1 n3 | n2 n4 n5` or `kill n2`.
 pub fn short_name(fault: &Fault) -> String {
     let Fault { nemesis, kind, summary, .. } = fault;
-    match (summary.starts_with(nemesis.as_str()), kind == nemesis) {
+    match (summary.starts_with(nemesis.as_str()), kind == nemesis || kind == Fault::NAMED) {
         (true, _) => summary.clone(),
         (false, true) => format!("{nemesis}: {summary}"),
         (false, false) => format!("{nemesis} {kind}: {summary}"),

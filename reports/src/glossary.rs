@@ -55,6 +55,7 @@ fn is_form_of(name: &str, term: &str) -> bool {
 pub fn situation(name: &str) -> String {
     match SituationKind::named(name) {
         SituationKind::AcrossFault { nemesis } => format!("operation open as a fault of {nemesis} began or ended"),
+        _ if name == "faults overlapped" => "two faults at once".to_owned(),
         _ => name.to_owned(),
     }
 }

@@ -133,8 +133,8 @@ impl ShrinkResult {
     pub fn text(&self) -> String {
         let [whole, _, smallest] = &self.sizes;
         let mut text = format!(
-            "the violation of {} still happens with\n  {smallest}\ninstead of\n  {whole}\n\n{}\n",
-            self.symptom,
+            "the failure ({}) still happens with\n  {smallest}\ninstead of\n  {whole}\n\n{}\n",
+            self.symptom.phrase(),
             self.toml().trim_end()
         );
         let fresh = if self.rate.fresh { "" } else { ", counted while it was searched for, and so too high" };

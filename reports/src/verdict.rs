@@ -34,7 +34,7 @@ pub fn text(word: &str, reason: &Reason, exit: Exit, width: usize) -> String {
 fn in_general(exit: Exit) -> &'static str {
     match exit {
         Exit::Unknown => "a checker could not decide",
-        Exit::Gate => "a limit was not kept",
+        Exit::Gate => "a service limit was missed",
         Exit::Nothing => "too little was tested",
         Exit::Trouble => "Whitewater or the machine failed",
         exit => exit.meaning(),

@@ -53,6 +53,10 @@ impl Fault {
     #[doc(hidden)]
     pub const MESSAGE: &str = "message";
 
+    /// The target or shape of a fault whose plan has named the nodes or links.
+    #[doc(hidden)]
+    pub const NAMED: &str = "named";
+
     /// Returns when the fault began and ended, or `None` if it never began. One that was not healed ends at `u64::MAX`.
     pub(crate) fn period(&self) -> Option<(u64, u64)> {
         Some((self.started?, self.healed.unwrap_or(u64::MAX)))

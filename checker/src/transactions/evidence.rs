@@ -33,7 +33,7 @@ pub fn violation(history: &History, finding: &Finding, operations: &[Operation],
     explanation.push(format!("The whole history {models}."));
     let events = finding.transactions.iter().enumerate();
     let mut events: Vec<String> =
-        events.map(|(at, &id)| format!("{} is of event {}", name(at), history.transaction(id).call)).collect();
+        events.map(|(at, &id)| format!("{} began at event {}", name(at), history.transaction(id).call)).collect();
     if events.len() > NAMED_MAX {
         events.truncate(NAMED_MAX);
         events.push("…".to_owned());
@@ -71,11 +71,11 @@ fn who(history: &History, at: usize, id: u32) -> String {
     let transaction = history.transaction(id);
     let outcome = match transaction.outcome {
         Outcome::Ok => "",
-        Outcome::Fail => ", which failed",
-        Outcome::Info => ", whose outcome is unknown",
+        Outcome::Fail => ", and failed",
+        Outcome::Info => ", and has an unknown outcome",
     };
     let (process, event, text) = (transaction.process, transaction.call, text(history, id, &|_| true));
-    format!("{} is process {process}'s of event {event}{outcome}: {text}.", name(at))
+    format!("{} of process {process} began at event {event}{outcome}: {text}.", name(at))
 }
 
 /// Describes the operations of a transaction: `append k1 5, read k2 → [1 2]`.

@@ -80,14 +80,14 @@ fn class(anomaly: Anomaly) -> &'static str {
     match anomaly {
         Anomaly::Cycle(Class::G0, _) => "they only write over each other",
         Anomaly::Cycle(Class::G1c, _) => "they write over and read each other",
-        Anomaly::Cycle(Class::GSingle, _) => "one of them overlooked what another wrote",
+        Anomaly::Cycle(Class::GSingle, _) => "one of them missed what another wrote",
         Anomaly::Cycle(Class::GNonadjacent, _) => {
-            "several of them overlooked what another wrote, not one after the other"
+            "they saw writes in contradictory orders"
         }
-        Anomaly::Phantom(Class::GSingle, _) => "a predicate of one of them overlooked what another wrote",
-        Anomaly::Phantom(..) => "several of them overlooked what another wrote, at least one with a predicate",
+        Anomaly::Phantom(Class::GSingle, _) => "a predicate of one of them missed what another wrote",
+        Anomaly::Phantom(..) => "several of them missed what another wrote, at least one with a predicate",
         Anomaly::FracturedRead => "or else a reader saw only a part of what one of them wrote",
-        _ => "one after the other they overlooked what the next wrote",
+        _ => "two in a row missed what the next one wrote",
     }
 }
 

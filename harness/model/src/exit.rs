@@ -51,11 +51,11 @@ impl Exit {
     /// Returns the meaning of the exit code, as the help text shows it.
     pub fn meaning(self) -> &'static str {
         match self {
-            Exit::Valid => "no violation was found, and all limits were kept",
+            Exit::Valid => "no violation was found",
             Exit::Violation => "a violation was found",
             Exit::Unknown => "no violation was found, but a checker could not decide",
             Exit::Gate => {
-                "no violation was found, but a limit was not kept: availability, recovery, --max-elections or --max-slowdown"
+                "no violation was found, but the system missed a service limit, such as the time to recover"
             }
             Exit::Nothing => "the test proved nothing: for example, no operation succeeded, or no fault had an effect",
             Exit::Interrupted => "the test was interrupted",

@@ -153,8 +153,8 @@ pub fn nemeses() -> Names {
     let families = FAMILIES.iter().map(|family| (family.name, family.summary));
     let sets = [
         (NONE, "no faults"),
-        (ALL, "all of the following together; `upgrade` only with --upgrade-to"),
-        (SWARM, "some of the following, chosen at random, with random frequency, severity and targets"),
+        (ALL, "those that fit the system, except hold, message, preempt, burst and file-damage"),
+        (SWARM, "some of those in `all`, chosen at random, with random frequency, severity and targets"),
     ];
     Names(sets.into_iter().chain(families).collect())
 }

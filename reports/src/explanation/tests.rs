@@ -567,7 +567,7 @@ fn the_element_that_is_explained_is_that_of_the_violation() {
     let appends = json!([["append", "j", 4], ["append", "k", 5], ["append", "k", 6]]);
     let reads = json!([["r", "j", [4, 4]], ["r", "k", [5, 6, 5, 6]]]);
     let mut run = with_restart(vec![done(10, "n1", "txn", appends), done(500, "n1", "txn", reads)]);
-    run.summary = "T1 read 6 twice in k (T1 is of event 5)";
+    run.summary = "T1 read 6 twice in k (T1 began at event 5)";
     assert_eq!(did(&run.explain("duplicate-elements", &[500])), Some("read with 6 twice"));
 
     let mut run = with_restart(vec![add(10, "n1", 7), add(20, "n1", 8), read(500, "n1", json!([8, 8]))]);

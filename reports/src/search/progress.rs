@@ -66,7 +66,7 @@ impl Progress {
         shares.retain(|share| share.all > 0);
         let mut left_out = Vec::from_iter(ruled_out.map(|reason| format!("no crash points: {reason}")));
         if coverage.messages.rows().len() == 0 {
-            left_out.push("no faults at single messages".to_owned());
+            left_out.push("no fault was aimed at a particular message".to_owned());
         }
         Progress { shares, left_out, spent_s: state.spent_s, trials: state.trials }
     }
@@ -91,7 +91,7 @@ impl Progress {
             minutes @ ..120 => format!("{minutes}m"),
             minutes => format!("{}h", minutes.div_ceil(60)),
         };
-        Some(format!("trying each once would take a --budget of roughly {budget}"))
+        Some(format!("trying all of these would take a --budget of roughly {budget}"))
     }
 
     pub fn lines(&self) -> impl Iterator<Item = String> {

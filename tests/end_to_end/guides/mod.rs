@@ -82,7 +82,7 @@ fn the_embedded_store_loses_commits_only_without_syncs() {
     let mut reader = Reader::of("embedded-store");
     reader.run("--seed 1", &[0], &["✓ VALID"]);
     reader.run(FIXED_SEARCH, &[1], &[]);
-    reader.run("--budget 15m", &[0], &["What happened", "[LOST, the cause]", "3 replays that lost this"]);
+    reader.run("--budget 15m", &[0], &["What happened", "[LOST, the cause]", "3 replays with this loss"]);
     reader.finish();
 }
 

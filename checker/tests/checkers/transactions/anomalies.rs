@@ -277,8 +277,8 @@ fn a_circle_is_told_so_that_it_can_be_believed() {
     assert_eq!(
         violation.explanation[..4],
         [
-            "T1 is process 1's of event 1: read x → [1], read y → [].",
-            "T2 is process 0's of event 0: append x 1, append y 1.",
+            "T1 of process 1 began at event 1: read x → [1], read y → [].",
+            "T2 of process 0 began at event 0: append x 1, append y 1.",
             "T1 comes before T2 (rw): T1 read [] from y, without T2's append of 1: no list that was read of y has it, so it came later or was lost.",
             "T2 comes before T1 (wr): T1 read 1 as the last element of x, which T2 appended.",
         ]

@@ -39,7 +39,7 @@ fn a_fractured_read_of_registers_needs_no_search() {
     assert_eq!(
         result(Serializable, 1).violations[0].explanation[2..4],
         [
-            "T3 is process 2's of event 4: read x → 1, read y → 2.",
+            "T3 of process 2 began at event 4: read x → 1, read y → 2.",
             "T1 comes before T2 (ww): the transaction of event 4 read T1's 1 from x, so T2's 2, which it read from y, is newer than T1's 1."
         ]
     );

@@ -127,8 +127,8 @@ pub struct TestOptions {
     #[arg(long)]
     #[serde(skip_serializing_if = "Not::not")]
     pub leave_broken: bool,
-    /// Begin the faults with the first start of the nodes, and not when the cluster serves. The system's file must have no
-    /// `setup`, `setup_complete` or `first_command`, and there must be no command `first_`
+    /// Begin the faults with the first start of the nodes, and not when the cluster serves. The nodes must start without
+    /// setup steps, dependencies or a script `first_`
     #[arg(long)]
     #[serde(skip_serializing_if = "Not::not")]
     pub faults_at_start: bool,

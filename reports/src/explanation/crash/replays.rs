@@ -135,10 +135,10 @@ impl NodeRecords<'_> {
         let loss = self.files.losses.iter().find(|loss| loss.time == *time);
         let others = match loss.map_or(0, |loss| loss.changes.len().saturating_sub(changes.len())) {
             0 => String::new(),
-            1 => " All kept the other lost change.".to_owned(),
-            count => format!(" All kept the {count} other lost changes."),
+            1 => " None of them lost the other change.".to_owned(),
+            count => format!(" None of them lost the {count} other changes."),
         };
-        format!("{pairs} replays that lost this showed such a violation, and {pairs} that kept it did not.{others}")
+        format!("{pairs} replays with this loss failed in this way, and {pairs} without it did not.{others}")
     }
 }
 

@@ -13,12 +13,9 @@ use crate::{
 };
 use std::collections::BTreeSet;
 
-/// The name of the choice if the schedule names the links or nodes.
-pub(super) const NAMED: &str = "named";
-
 /// The links of a fault.
 pub(crate) struct Chosen {
-    /// The name of the shape that was actually drawn, or [`NAMED`].
+    /// The name of the shape that was actually drawn, or [`Fault::NAMED`].
     pub shape: &'static str,
     /// A description, such as `n1 n3 | n2 n4 n5`.
     pub phrase: String,
@@ -133,7 +130,7 @@ impl NemesisContext<'_> {
 
 /// Returns the links that the plan names, or those between the nodes that it names and all others.
 fn named(shape: Option<Shape>, nodes: &[String], planned: &PlannedFault, fault: &mut Fault) -> Chosen {
-    fault.target = NAMED.to_owned();
+    fault.target = Fault::NAMED.to_owned();
     let part = &planned.nodes;
     let mut links = planned.links.clone();
     if links.is_empty() {
@@ -158,7 +155,7 @@ fn named(shape: Option<Shape>, nodes: &[String], planned: &PlannedFault, fault: 
         fault.nodes = about.into_iter().cloned().collect();
         links.iter().map(Link::to_string).collect::<Vec<_>>().join(" ")
     };
-    Chosen { shape: NAMED, phrase, links, note: String::new() }
+    Chosen { shape: Fault::NAMED, phrase, links, note: String::new() }
 }
 
 /// Returns all possible draws, whichever node leads and whichever nodes are down. Two nodes that are up are enough for

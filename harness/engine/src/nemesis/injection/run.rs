@@ -3,7 +3,6 @@
 
 use super::{
     Aim, PlannedFault, Reservation, Reservations, Target,
-    links::NAMED,
     role::{self, ROLE},
     wait::Stage,
 };
@@ -266,7 +265,7 @@ impl<'a> NemesisContext<'a> {
                 }
                 (chosen.name(), nodes)
             }
-            _ => (NAMED, self.without_completed(planned.nodes.clone())),
+            _ => (Fault::NAMED, self.without_completed(planned.nodes.clone())),
         };
         let names = if nodes.is_empty() { "no node".to_owned() } else { nodes.join(" ") };
         fault.target = target.to_owned();

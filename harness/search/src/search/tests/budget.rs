@@ -258,7 +258,7 @@ fn a_search_without_time_for_most_nemeses_names_the_budget_that_it_needs() {
         let (exit, reason) = stored.state().verdict();
         assert_eq!(exit, Exit::Nothing);
         assert!(
-            reason.starts_with("the budget is too short: 3 of 5 nemeses had too few tries; give it 1m15s"),
+            reason.starts_with("the budget is too short: 3 of 5 nemeses had too few tries; a verdict needs 1m15s"),
             "{reason}"
         );
     }
