@@ -30,8 +30,8 @@ def installed(package: str, out: Path) -> str:
     return str(prefix / "bin")
 
 
-def symptoms(search: Path) -> list[str]:
-    """Returns a line for each symptom so far, as `CHECKER: PROPERTY: SUMMARY [FEATURES]`."""
+def symptoms(search: Path, other_bug: str = "") -> list[str]:
+    """Returns a line for each symptom so far, as `CHECKER: PROPERTY: SUMMARY [FEATURES] <NEMESES>`."""
     lines = []
     try:
         for finding in json.loads((search / "search.json").read_bytes())["findings"]:
@@ -39,20 +39,24 @@ def symptoms(search: Path) -> list[str]:
                 folder = search / "findings" / str(finding["number"])
                 if number > 1:
                     folder /= f"symptoms/{number}"
+                logs = folder.glob("run/nodes/*/stderr")
+                if other_bug and any(other_bug in log.read_text(errors="replace") for log in logs):
+                    continue
                 features = " ".join(json.loads((folder / "run/test.json").read_bytes()).get("features", []))
                 symptom = case["symptom"]
-                lines.append(f"{symptom['checker']}: {symptom['property']}: {case['summary']} [{features}]")
+                nemeses = " ".join(case["signature"]["nemeses"])
+                lines.append(f"{symptom['checker']}: {symptom['property']}: {case['summary']} [{features}] <{nemeses}>")
     except (FileNotFoundError, json.JSONDecodeError):
         pass  # The search is writing these files, and the next call reads them.
     return lines
 
 
-def wait_for_symptom(search: subprocess.Popen[bytes], folder: Path, pattern: str) -> float | None:
+def wait_for_symptom(search: subprocess.Popen[bytes], folder: Path, entry: Entry) -> float | None:
     """Interrupts the search at the symptom, and returns the seconds until then."""
     start = time.monotonic()
     while True:
         has_ended = search.poll() is not None
-        if any(re.search(pattern, line) for line in symptoms(folder)):
+        if any(re.search(entry["symptom"], line) for line in symptoms(folder, entry.get("other_bug", ""))):
             search.send_signal(signal.SIGINT)
             return round(time.monotonic() - start, 1)
         if has_ended:
@@ -77,7 +81,7 @@ def measure(program: Path, entry: Entry, seed: int, folder: Path) -> Entry:
     with (folder / "output.txt").open("w") as output:
         process = subprocess.Popen([program, *words], cwd=PROJECT, stdout=output, stderr=output)
         if "symptom" in entry:
-            result["found_after_s"] = wait_for_symptom(process, folder / "search", entry["symptom"])
+            result["found_after_s"] = wait_for_symptom(process, folder / "search", entry)
         result["exit_code"] = process.wait()
     if process.returncode in (254, 255):
         raise SystemExit(f"nothing was measured; see {folder}/output.txt")
