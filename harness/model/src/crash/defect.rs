@@ -41,6 +41,8 @@ const PANICS: &[&str] = &[
 const NATIVE: &[&str] = &[
     // Rust
     "has overflowed its stack",
+    // MySQL and MariaDB
+    "got signal 11",
     // Sanitizers
     "*Sanitizer: SEGV*",
     "*Sanitizer: BUS*",

@@ -166,6 +166,15 @@ pub(super) fn native(line: &str) -> Option<Frame> {
     Some(frame(name, &rest, is_standard || NATIVE.iter().any(|part| rest.contains(part))))
 }
 
+/// `mysqld(Log::append(int) const+0x1d) [0x55d2]` of MySQL and MariaDB. Their stacks begin in the signal handler.
+pub(super) fn mysql(line: &str) -> Option<Frame> {
+    let (file, call) = line.strip_suffix(']')?.rsplit_once("[0x")?.0.split_once('(')?;
+    let name = call.split(['(', ')', '+']).next()?;
+    let is_handler = ["print_stacktrace", "fatal_signal"].iter().any(|part| name.contains(part));
+    let is_standard = name.is_empty() || name.starts_with("__") || NATIVE.iter().any(|part| file.contains(part));
+    Some(frame(name, file, is_handler || is_standard))
+}
+
 /// `in function  log:append/2 (src/log.erl, line 3)` of Erlang, and `lib/log.ex:3: Log.append/2` of Elixir.
 pub(super) fn erlang(line: &str) -> Option<Frame> {
     let call = ["in function ", "in call from ", ".ex:", ".erl:"].iter().find_map(|start| line.split_once(start))?.1;

@@ -59,10 +59,11 @@ const PARTS: &[&str] = &[
     "WARNING: MemorySanitizer: use-of-",
     " stack smashing detected ",
     " buffer overflow detected *: terminated",
-    // PostgreSQL and Redis
+    // PostgreSQL, MySQL and Redis
     "TRAP: failed Assert(",
     "TRAP: FailedAssertion(",
     ") was terminated by signal 11",
+    " got signal 11 ;",
     "=== ASSERTION FAILED ===",
     " crashed by signal: ",
     " Guru Meditation: ",

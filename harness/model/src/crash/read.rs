@@ -116,6 +116,10 @@ pub(super) fn read(lines: &[String], at: usize) -> Option<Whole> {
         let after = (at..lines.len()).take(2 * GAP_MAX).find(|&at| lines[at].contains("Problematic frame:"));
         let (head, place) = after.map_or((vec![at], body), |it| (vec![at, it, it + 1], line(lines, it + 1)));
         Whole::new(Kind::Native, place, head.into_iter().filter(|&at| at < lines.len()))
+    } else if mark.starts_with(" got signal") {
+        let stack = (at..lines.len()).take(4 * GAP_MAX).find(|&at| lines[at].starts_with("stack_bottom = "));
+        let whole = Whole::new(Kind::Native, mark.trim_end_matches(';'), [at].into_iter().chain(stack));
+        whole.with_stack(lines, |line, _| frame::mysql(line))
     } else if mark.starts_with("=CRASH") {
         let said = (at..lines.len()).take(GAP_MAX).find(|&at| lines[at].trim_start().starts_with("exception "));
         let whole = Whole::new(Kind::Exception, said.map_or(mark, |at| &lines[at]), at..=said.unwrap_or(at));
