@@ -60,7 +60,10 @@ fn relation(first: &Finding, other: &Finding) -> Option<Relation> {
         Some(Relation::SameMessage)
     } else {
         // All violations of a trial are noted at one time.
-        (first.first_s > 0.0 && first.first_s == other.first_s).then_some(Relation::SameTrial)
+        let is_same_trial = first.first_s > 0.0 && first.first_s == other.first_s;
+        // An entry shows only the faults of its first member, which would hide that another one needs none.
+        let [needs_faults, other_needs_faults] = [first, other].map(|it| !it.first().signature.nemeses.is_empty());
+        (is_same_trial && (other_needs_faults || !needs_faults)).then_some(Relation::SameTrial)
     }
 }
 
@@ -83,7 +86,7 @@ impl Member<'_> {
         let label = match relation {
             Relation::Symptom => "also".to_owned(),
             Relation::SameMessage => format!("also, as finding {number}"),
-            Relation::SameTrial => format!("first seen in the same trial, as finding {number}"),
+            Relation::SameTrial => format!("finding {number}, first seen in the same trial"),
         };
         let [own, known] = [self, first].map(|member| member.case());
         let is_alike = own.observed.identity.has_same_message(&known.observed.identity)

@@ -55,9 +55,7 @@ impl Search<'_> {
         self.state.gaps.note_reasons(&evidence);
         self.count_decisions(&task, &finished, &decisions)?;
         self.state.trial_warnings.add(&evidence.warnings);
-        for report in &evidence.printed {
-            self.state.note_printed(&report.identity, &report.sentence, folder, &self.folder)?;
-        }
+        self.state.note_reports(&evidence, folder, &self.folder)?;
         let end = self.pass_to_triage(&task, &finished, decisions, &source)?;
         self.state.count(&end, task.is_drawn());
         self.count_trusted(start_of(&proposal.test, outcome), outcome, &end);

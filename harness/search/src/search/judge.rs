@@ -10,7 +10,7 @@ use crate::{
     checker::{AvailabilityRule, Checker, Results},
     exit::Exit,
     series::{Outcome, Proposal},
-    verdict::{Evidence, GapKind},
+    verdict::{Evidence, GapKind, Topic},
     words::duration_of,
 };
 use std::{collections::BTreeSet, mem, time::Duration};
@@ -84,6 +84,7 @@ pub(super) enum TriageStep<'a> {
 pub(super) fn judge<'a>(task: &'a Task, facts: &Facts<'_>) -> Decisions<'a> {
     let mut shown = Shown { obstacle: obstacle(facts), ..Shown::default() };
     let variant = facts.proposal.test.variant.as_deref();
+    let features = &facts.proposal.test.features;
     let all = facts.outcome.results.iter().flat_map(|results| Observed::of(facts.evidence, results, variant));
     let (mut violations, mut limits): (Vec<_>, Vec<_>) = all.partition(|observed| observed.symptom.is_safety());
     if shown.is_cut_short() {
@@ -96,19 +97,19 @@ pub(super) fn judge<'a>(task: &'a Task, facts: &Facts<'_>) -> Decisions<'a> {
         is_clean: violations.is_empty() && limits.is_empty() && !shown.is_cut_short(),
         has_crash: violations.iter().any(Observed::is_crash),
     };
-    shown.add_findings(&violations, facts.accepted);
+    shown.add_findings(&violations, features, facts.accepted);
     let outage = outage(task, facts, &violations, &shown);
     if let Some(Outage::ExcusedByLoad(length)) = outage {
         let reason = format!("no operation succeeded for {}, until after the load", duration_of(length));
         shown.limit = Some((Undecided::Overloaded, reason));
     }
     let is_test = !matches!(task, Task::Measure { .. }) || !violations.is_empty();
-    let has_unlisted = thin_out(&mut violations, facts.accepted);
+    let has_unlisted = thin_out(&mut violations, features, facts.accepted);
     let triage = triage_step(task, facts, &shown, &judged);
     if let (Some(TriageStep::EndAttempt(..)), Some(wanted)) = (&triage, facts.wanted) {
         // The limit of a finding is confirmed already.
         violations.extend(limits.extract_if(.., |limit| wanted.is_like(limit)));
-        shown.add_findings(&violations, facts.accepted);
+        shown.add_findings(&violations, features, facts.accepted);
     }
     let is_repeated = facts.outcome.is_interrupted() && facts.stop.is_some();
     Decisions {
@@ -181,6 +182,8 @@ fn triage_step<'a>(task: &'a Task, facts: &Facts<'_>, shown: &Shown, judged: &Ju
 
 fn gaps(facts: &Facts<'_>) -> Vec<Gap> {
     let topics = BTreeSet::from_iter(facts.evidence.gaps.iter().filter_map(|gap| match &gap.kind {
+        // The coverage lists the features that have worked in no trial.
+        GapKind::Skipped { topic: Topic::FailedFeature { .. } } => None,
         GapKind::Skipped { topic } => Some(topic.clone()),
         _ => None,
     }));

@@ -285,10 +285,42 @@ fn an_entry_for_stale_answers_does_not_accept_one_that_may_be_lost() {
     state.findings[0].cases[0].observed.identity = Identity::WrongAnswer { class: WrongAnswer::Stale };
     let stale = state.findings[0].first().clone();
     let missed = Observed { identity: Identity::WrongAnswer { class: WrongAnswer::Missed }, ..stale.clone() };
-    let accepts = |state: &State| [&stale, &missed].map(|it| accepted(&entries(&state.findings)).unwrap().covers(it));
+    let accepts =
+        |state: &State| [&stale, &missed].map(|it| accepted(&entries(&state.findings)).unwrap().covers(it, &[]));
     assert_eq!(accepts(&state), [true, false]);
     state.note(missed.clone(), &[], None, 0.0);
     assert_eq!(accepts(&state), [true, true]);
+}
+
+#[test]
+fn an_entry_with_features_does_not_accept_a_trial_without_them() {
+    let mut state = Stored::of("", &[with(&[LOST])]).state();
+    let lost = state.findings.remove(0).first().clone();
+    let features = ["merge", "trigger"].map(str::to_owned);
+    let (number, _) = state.note(lost.clone(), &features, None, 0.0);
+    let mut shrunk = state.findings.clone();
+    shrunk[0].features.as_mut().unwrap().needed = features[..1].to_vec();
+    let file = accepted(&entries(&shrunk)).unwrap();
+    file.mark(&mut state.findings[0]);
+
+    assert_eq!(state.note(lost.clone(), &features[..1], None, 0.0), (number, None));
+    assert_eq!(state.note(lost, &features[1..], None, 0.0), (number + 1, Some(0)));
+    assert!(state.join(number + 1).is_empty());
+    file.mark(&mut state.findings[1]);
+    assert!(state.findings[0].is_accepted && !state.findings[1].is_accepted);
+}
+
+#[test]
+fn with_features_another_symptom_in_another_variant_is_another_finding() {
+    let mut state = Stored::of("", &[with(&[LOST])]).state();
+    let mut lost = state.findings.remove(0).first().clone();
+    lost.signature.nemeses.clear();
+    let numbers = [("a", "G2"), ("a", "G0"), ("b", "G2"), ("c", "G1c")].map(|(variant, property)| {
+        lost.variant = Some(variant.to_owned());
+        lost.symptom.property = property.to_owned();
+        state.note(lost.clone(), &["merge".to_owned()], None, 0.0).0
+    });
+    assert_eq!(numbers, [2, 2, 2, 3]);
 }
 
 #[test]

@@ -42,7 +42,7 @@ impl Search<'_> {
         let limits =
             limits.into_iter().filter(|it| self.state.is_new(it, &proposal.test.features) || !self.is_known(it));
         let new = Vec::from_iter(violations.chain(limits));
-        if let Some(open) = new.iter().find(|observed| !self.accepted.covers(observed)) {
+        if let Some(open) = new.iter().find(|observed| !self.accepted.covers(observed, &proposal.test.features)) {
             return Some(News::Failure(open.summary.clone()));
         }
         let obstacle = decisions.shown.obstacle.as_ref();

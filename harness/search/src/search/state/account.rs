@@ -124,9 +124,9 @@ pub enum End {
 }
 
 impl Shown {
-    pub fn add_findings(&mut self, findings: &[Observed], accepted: &Accepted) {
-        self.has_open |= findings.iter().any(|observed| !accepted.covers(observed));
-        self.has_accepted |= findings.iter().any(|observed| accepted.covers(observed));
+    pub fn add_findings(&mut self, findings: &[Observed], features: &[String], accepted: &Accepted) {
+        self.has_open |= findings.iter().any(|observed| !accepted.covers(observed, features));
+        self.has_accepted |= findings.iter().any(|observed| accepted.covers(observed, features));
     }
 
     /// Returns whether the trial did not run to its end, so that its limits say nothing.

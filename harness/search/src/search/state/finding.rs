@@ -44,6 +44,10 @@ pub struct Finding {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub features: Option<NeededFeatures>,
+    /// The features without which it may not be accepted. A trial that lacks one gives another finding.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub accepted_with: Vec<String>,
     pub is_shrunk: bool,
     /// Whether all of its symptoms are accepted.
     pub is_accepted: bool,
@@ -93,6 +97,7 @@ impl Finding {
             replays: None,
             repeats_branch: false,
             features: None,
+            accepted_with: Vec::new(),
             is_shrunk: observed.signature.nemeses.is_empty(),
             is_accepted: false,
             faults: 0,
@@ -106,14 +111,21 @@ impl Finding {
         &self.cases[0].observed
     }
 
-    pub(in crate::search) fn can_show_with(&self, features: &[String]) -> bool {
-        self.features.as_ref().is_none_or(|own| own.are_among(features))
+    pub(in crate::search) fn kept_features(&self) -> &[String] {
+        self.features.as_ref().map_or(&[], |it| &it.kept)
+    }
+
+    /// Returns whether a violation in a trial with these features can belong to this finding. Most bugs of features need
+    /// no fault, so nemeses do not tell them apart. Another symptom in another variant is then another finding.
+    pub(in crate::search) fn can_show_as(&self, observed: &Observed, features: &[String]) -> bool {
+        let is_related = self.first().symptom == observed.symptom || self.first().variant == observed.variant;
+        self.features.as_ref().is_none_or(|own| own.are_among(features) && is_related)
+            && self.accepted_with.iter().all(|name| features.contains(name))
     }
 
     /// Returns whether the other finding may have the same cause.
     pub(in crate::search) fn explains(&self, other: &Finding) -> bool {
-        let fits =
-            |one: &Finding, other: &Finding| one.can_show_with(other.features.as_ref().map_or(&[], |it| &it.kept));
+        let fits = |one: &Finding, other: &Finding| one.can_show_as(other.first(), other.kept_features());
         self.first().explains(other.first()) && fits(self, other) && fits(other, self)
     }
 

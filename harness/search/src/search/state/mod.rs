@@ -259,7 +259,7 @@ impl State {
             !it.is_shrunk && !it.is_accepted && it.first().identity.is_shown_by(&observed.identity) && has_common
         };
         let findings = &self.findings;
-        let explains = |it: &Finding| it.first().explains(observed) && it.can_show_with(features);
+        let explains = |it: &Finding| it.first().explains(observed) && it.can_show_as(observed, features);
         let known = findings.iter().position(|it| explains(it) && it.position(observed).is_some());
         known.or_else(|| findings.iter().position(explains)).or_else(|| findings.iter().position(is_open))
     }

@@ -160,7 +160,9 @@ impl State {
             false => whole_seconds(Duration::from_secs_f64(budget_s * factor)).to_string(),
         };
         let untried = all - tried;
-        Some(format!("the budget is too short: {untried} of {all} nemeses had too few tries; a verdict needs {needed} or more"))
+        Some(format!(
+            "the budget is too short: {untried} of {all} nemeses had too few tries; a verdict needs {needed} or more"
+        ))
     }
 
     /// Returns the exit code, with its reason in one sentence.

@@ -40,6 +40,9 @@ struct Entry {
     /// `None` for all variants.
     variant: Option<String>,
     nemeses: BTreeSet<String>,
+    /// A trial needs all of these features to be accepted.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    features: Vec<String>,
     /// `None` for all symptoms of this kind.
     symptoms: Option<BTreeSet<String>>,
     #[serde(skip)]
@@ -64,13 +67,16 @@ impl Entry {
         let entry = serde_json::from_value(fields).expect("an entry has all fields of an identity");
         // Which command meets a bug first is a matter of chance.
         let symptoms = (!identity.is_of_any_command()).then(|| symptoms.collect());
-        Entry { variant: variant.clone(), symptoms, ..entry }
+        let features = finding.features.as_ref().map(|it| it.needed.clone()).unwrap_or_default();
+        Entry { variant: variant.clone(), symptoms, features, ..entry }
     }
 
     /// Returns the fields that belong to an identity.
     fn fields(&self) -> serde_json::Map<String, serde_json::Value> {
         let mut fields = serde_json::json!(self).as_object().cloned().unwrap_or_default();
-        fields.retain(|name, value| !value.is_null() && !["kind", "variant", "nemeses", "symptoms"].contains(&&**name));
+        fields.retain(|name, value| {
+            !value.is_null() && !["kind", "variant", "nemeses", "features", "symptoms"].contains(&&**name)
+        });
         fields
     }
 
@@ -93,15 +99,20 @@ impl Entry {
     }
 
     /// The faults may include others than the accepted ones, because a search may lack the time to remove them.
-    fn covers(&self, observed: &Observed, symptom: &str) -> bool {
+    fn covers(&self, observed: &Observed, symptom: &str, features: &[String]) -> bool {
         let nemeses = self.nemeses.iter().map(|name| cause(name).to_owned()).collect();
         let has_kind = self.identity.as_ref().is_some_and(|identity| observed.is_of(identity, &nemeses))
             || self.fields().is_empty() && observed.is_of_kind(&self.kind, &nemeses);
         has_kind
             && !observed.identity.is_overflow()
+            && self.features.iter().all(|name| features.contains(name))
             && !self.identity.as_ref().is_some_and(|identity| may_be_worse(&observed.identity, identity))
             && self.variant.as_ref().is_none_or(|name| matches(name, observed.variant.as_deref().unwrap_or_default()))
             && self.symptoms.as_ref().is_none_or(|all| all.iter().any(|name| matches(name, symptom)))
+    }
+
+    fn covers_any_of(&self, finding: &Finding) -> bool {
+        shown(finding).any(|(observed, name)| self.covers(&observed, &name, finding.kept_features()))
     }
 
     /// Returns what the entry accepts besides one bug, if it does.
@@ -123,7 +134,7 @@ impl Entry {
                     || self.kind.contains('*') && (is_any(quoted) || is_any(name))
             }
         };
-        let is_covered = |finding: &&Finding| shown(finding).any(|(observed, name)| self.covers(&observed, &name));
+        let is_covered = |finding: &&Finding| self.covers_any_of(finding);
         let identities = BTreeSet::from_iter(findings.iter().filter(is_covered).map(|it| &it.first().identity));
         if is_wide || self.identity.is_none() && !self.kind.contains('*') && identities.len() > 1 {
             Some("different bugs")
@@ -174,21 +185,21 @@ impl Accepted {
         Accepted { accepted: entries.collect() }
     }
 
-    pub(in crate::search) fn covers(&self, observed: &Observed) -> bool {
-        !self.covering(observed).is_empty()
+    pub(in crate::search) fn covers(&self, observed: &Observed, features: &[String]) -> bool {
+        !self.covering(observed, features).is_empty()
     }
 
     /// Returns the positions of the entries that accept a symptom.
-    pub(in crate::search) fn covering(&self, observed: &Observed) -> Vec<usize> {
+    pub(in crate::search) fn covering(&self, observed: &Observed, features: &[String]) -> Vec<usize> {
         let name = observed.symptom.to_string();
-        (0..self.accepted.len()).filter(|position| self.accepted[*position].covers(observed, &name)).collect()
+        (0..self.accepted.len()).filter(|position| self.accepted[*position].covers(observed, &name, features)).collect()
     }
 
     /// Returns the nemeses of the entries that accept a symptom, unless one accepts it without a fault, too.
-    fn needed_nemeses(&self, mut observed: Observed) -> BTreeSet<String> {
-        let entries = self.covering(&observed);
+    fn needed_nemeses(&self, mut observed: Observed, features: &[String]) -> BTreeSet<String> {
+        let entries = self.covering(&observed, features);
         observed.signature.nemeses.clear();
-        if self.covers(&observed) {
+        if self.covers(&observed, features) {
             return BTreeSet::new();
         }
         entries.into_iter().flat_map(|it| &self.accepted[it].nemeses).map(|name| cause(name).to_owned()).collect()
@@ -196,14 +207,19 @@ impl Accepted {
 
     /// Notes which symptoms of a finding are accepted.
     pub(in crate::search) fn mark(&self, finding: &mut Finding) {
-        let is_covered =
-            |(observed, name): (Observed, String)| self.accepted.iter().any(|it| it.covers(&observed, &name));
+        let features = finding.kept_features().to_vec();
+        let is_covered = |(observed, name): (Observed, String)| {
+            self.accepted.iter().any(|it| it.covers(&observed, &name, &features))
+        };
         let marks = Vec::from_iter(shown(finding).map(is_covered));
         finding.is_accepted = !marks.contains(&false);
         finding.cases.iter_mut().zip(marks).for_each(|(case, is_accepted)| case.is_accepted = is_accepted);
         for position in 0..finding.cases.len() {
-            finding.cases[position].accepted_under = self.needed_nemeses(finding.shown(&finding.cases[position]));
+            finding.cases[position].accepted_under =
+                self.needed_nemeses(finding.shown(&finding.cases[position]), &features);
         }
+        let is_named = |name: &String| finding.is_accepted && self.accepted.iter().any(|it| it.features.contains(name));
+        finding.accepted_with = features.into_iter().filter(is_named).collect();
     }
 
     fn named(&self) -> impl Iterator<Item = (String, &Entry)> {
@@ -224,8 +240,7 @@ impl Accepted {
 
     /// Returns the entries that match no symptom of these findings.
     pub(in crate::search) fn unused(&self, findings: &[Finding]) -> Vec<UnusedEntry> {
-        let all = Vec::from_iter(findings.iter().flat_map(shown));
-        let is_used = |entry: &Entry| all.iter().any(|(observed, name)| entry.covers(observed, name));
+        let is_used = |entry: &Entry| findings.iter().any(|finding| entry.covers_any_of(finding));
         let mut unused = Vec::new();
         for (position, (name, entry)) in self.named().enumerate().filter(|(_, (_, entry))| !is_used(entry)) {
             unused.push(UnusedEntry { key: Some((position, entry.kind.clone(), entry.identity.clone())), name });

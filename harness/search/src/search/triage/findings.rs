@@ -57,13 +57,13 @@ fn never_begun(round: &Round, folder: &Path) -> Vec<usize> {
 }
 
 /// Leaves out the lines and messages of a trial that are too many to list. Returns whether any of them is not accepted.
-pub(in crate::search) fn thin_out(violations: &mut Vec<Observed>, accepted: &Accepted) -> bool {
+pub(in crate::search) fn thin_out(violations: &mut Vec<Observed>, features: &[String], accepted: &Accepted) -> bool {
     let (mut open, mut of_entries) = (0, BTreeMap::<usize, usize>::new());
     violations.retain(|observed| {
         if !observed.identity.has_message() {
             return true;
         }
-        let counts = accepted.covering(observed).into_iter();
+        let counts = accepted.covering(observed, features).into_iter();
         let least = counts.map(|entry| *of_entries.entry(entry).and_modify(|it| *it += 1).or_insert(1)).min();
         open += usize::from(least.is_none());
         least.map_or(open <= MESSAGES_MAX, |count| count <= ACCEPTED_MAX)
@@ -254,7 +254,9 @@ impl Search<'_> {
                 1 => String::new(),
                 rounds => format!(" in each of {rounds} rounds"),
             };
-            self.say(&format!("finding {number} needs at most {faults}{rounds}"));
+            let need =
+                if reduction.best.round.faults.is_empty() { "no fault" } else { &format!("at most {faults}{rounds}") };
+            self.say(&format!("finding {number} needs {need}"));
         }
         self.save_test((number, 0), &shrinking.test, (&reduction.best.round, reduction.rounds_to_save()))?;
         self.triage.shrinking.insert(number, shrinking);

@@ -81,7 +81,7 @@ impl Search<'_> {
         shown.limit =
             excused.first().map(|limit| (Undecided::Overloaded, limit.summary.clone())).or(shown.limit.take());
         let (known, limits): (Vec<_>, Vec<_>) = limits.into_iter().partition(|limit| self.is_known(limit));
-        shown.add_findings(&known, &self.accepted);
+        shown.add_findings(&known, &[], &self.accepted);
         self.note(known, run)?;
         let Some(first) = limits.first() else { return Ok(()) };
         if self.state.doubts.len() >= DOUBTS_MAX && self.state.has_open_finding() {
@@ -145,7 +145,8 @@ impl Search<'_> {
     /// Returns whether a missed limit needs no replays, because it is confirmed or accepted.
     pub(in crate::search) fn is_known(&self, limit: &Observed) -> bool {
         let mut findings = self.state.findings.iter();
-        self.accepted.covers(limit) || findings.any(|it| it.first().explains(limit) && it.position(limit).is_some())
+        self.accepted.covers(limit, &[])
+            || findings.any(|it| it.first().explains(limit) && it.position(limit).is_some())
     }
 
     /// Returns the time that a trial may wait in vain for its cluster to recover, by the doubts so far.
@@ -223,7 +224,7 @@ impl Search<'_> {
             (replays.shown, shown.doubt) = (replays.shown + 1, Some(number));
         } else {
             let last = self.state.last_number;
-            shown.add_findings(&again, &self.accepted);
+            shown.add_findings(&again, &[], &self.accepted);
             self.note(again, run)?;
             for finding in self.state.findings.iter_mut().filter(|finding| finding.number > last) {
                 finding.replays = (replays.shown == ALONE).then_some(Rate { shown: ALONE, trials: ALONE });

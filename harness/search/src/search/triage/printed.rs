@@ -4,10 +4,10 @@
 use crate::{
     exit::Failure,
     search::{State, triage::saved},
-    verdict::Identity,
+    verdict::{Evidence, GapKind, Identity, Topic},
 };
 use std::path::{Path, PathBuf};
-use whitewater_model::{labels::NodeLabels, store::RunDir};
+use whitewater_model::{labels::NodeLabels, mask::masked, store::RunDir};
 
 /// The number of different reports that keep a run.
 pub const PRINTED_MAX: usize = 10;
@@ -21,6 +21,22 @@ impl State {
     pub(in crate::search) fn is_new_report(&self, identity: &Identity) -> bool {
         let is_known = self.printed_identities.iter().flatten().any(|known| known.covers(identity));
         self.printed.len() < PRINTED_MAX && !is_known
+    }
+
+    /// Notes the reports of a trial. A server sends that of an internal error to its client.
+    pub(in crate::search) fn note_reports(
+        &mut self,
+        evidence: &Evidence,
+        run: &Path,
+        search: &Path,
+    ) -> Result<(), Failure> {
+        for report in &evidence.printed {
+            self.note_printed(&report.identity, &report.sentence, run, search)?;
+        }
+        for gap in evidence.gaps.iter().filter(|gap| gap.kind == GapKind::Skipped { topic: Topic::InternalError }) {
+            self.note_printed(&Identity::ForbiddenLine { line: masked(&gap.sentence) }, &gap.sentence, run, search)?;
+        }
+        Ok(())
     }
 
     /// Keeps the run of a report if that is new.
