@@ -146,6 +146,21 @@ fn write_skew_is_proved_with_its_statements() {
 
 #[test]
 #[ignore = "needs a sandbox and PostgreSQL"]
+fn the_proof_of_a_wrong_row_has_its_writers() {
+    const DROP: &str = r#"
+        [actions]
+        drop = ["psql", "--host={host}", "--username=postgres", "--command", "DROP TRIGGER ww_copy ON ww_lists"]"#;
+    let out = folder();
+    let system = changed("postgres", out.path(), |text| format!("{text}{DROP}"));
+    let faults = schedule(r#"{ nemesis = "action", target = "all", start = "1s", duration = "10ms" }"#, out.path());
+    let load = "--variant read-committed --features trigger --time-limit 2m --end-after-faults 3s";
+    assert_exit(&run_once(&format!("test {system} {faults} {load} {PATIENT}"), out.path()), 1);
+    let proof = fs::read_to_string(RunDir::new(latest(out.path())).proof()).expect("a proof");
+    assert!(proof.contains("== Derived Columns") && proof.contains("| nearby: process"), "{proof}");
+}
+
+#[test]
+#[ignore = "needs a sandbox and PostgreSQL"]
 fn the_replicas_of_postgres_answer_reads_and_agree_after_a_crash_with_prepared_transactions() {
     for variant in ["standby", "logical-replica"] {
         let out = folder();
@@ -157,6 +172,21 @@ fn the_replicas_of_postgres_answer_reads_and_agree_after_a_crash_with_prepared_t
         );
         assert_replica_was_tested(out.path());
     }
+}
+
+#[test]
+#[ignore = "needs the simulator and PostgreSQL"]
+fn a_replica_that_lags_misses_a_limit_and_has_lost_no_commit() {
+    const LAG: &str = r#"
+        [actions]
+        lag = ["psql", "--host={host}", "--username=postgres", "--command", "SELECT pg_wal_replay_pause() WHERE pg_is_in_recovery()"]"#;
+    let out = folder();
+    let system = changed("postgres", out.path(), |text| format!("{text}{LAG}"));
+    let faults = schedule(r#"{ nemesis = "action", target = "all", start = "1s", duration = "10ms" }"#, out.path());
+    let load = "--variant standby --consistency consistent-view --features none --rate 50 --time-limit 3s --seed 1";
+    simulate(&format!("test {system} {faults} {load}"), out.path(), 3);
+    let results = results(&latest(out.path()));
+    assert!(results["reason"].as_str().is_some_and(|it| it.contains("still had different data")), "{results}");
 }
 
 fn assert_replica_was_tested(out: &Path) {

@@ -81,9 +81,7 @@ fn class(anomaly: Anomaly) -> &'static str {
         Anomaly::Cycle(Class::G0, _) => "they only write over each other",
         Anomaly::Cycle(Class::G1c, _) => "they write over and read each other",
         Anomaly::Cycle(Class::GSingle, _) => "one of them missed what another wrote",
-        Anomaly::Cycle(Class::GNonadjacent, _) => {
-            "they saw writes in contradictory orders"
-        }
+        Anomaly::Cycle(Class::GNonadjacent, _) => "they saw writes in contradictory orders",
         Anomaly::Phantom(Class::GSingle, _) => "a predicate of one of them missed what another wrote",
         Anomaly::Phantom(..) => "several of them missed what another wrote, at least one with a predicate",
         Anomaly::FracturedRead => "or else a reader saw only a part of what one of them wrote",

@@ -54,9 +54,7 @@ impl Exit {
             Exit::Valid => "no violation was found",
             Exit::Violation => "a violation was found",
             Exit::Unknown => "no violation was found, but a checker could not decide",
-            Exit::Gate => {
-                "no violation was found, but the system missed a service limit, such as the time to recover"
-            }
+            Exit::Gate => "no violation was found, but the system missed a service limit, such as the time to recover",
             Exit::Nothing => "the test proved nothing: for example, no operation succeeded, or no fault had an effect",
             Exit::Interrupted => "the test was interrupted",
             Exit::BadInput => "an option or a file is wrong",

@@ -181,6 +181,12 @@ async fn check_entry(session: &mut Session, entry: &Entry) -> Result<(), Error> 
         if let Some(id) = reply.first_value() {
             let claim = format!("has the row {id}, in which `{rule}` does not hold");
             session.accuse_part(rule, "Derived Columns", Excuse::DamagedFile, &claim, vec![told(&query, &reply)]);
+            // With this query, the proof can find the writers of the row.
+            if let Ok(id) = id.parse::<u64>() {
+                session.row = Some(id);
+                session.query(&format!("SELECT * FROM ww_lists WHERE id = {id}")).await?;
+                session.row = None;
+            }
         }
     }
     match &entry.index {

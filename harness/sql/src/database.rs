@@ -213,6 +213,18 @@ impl Auditor for Database {
         Box::pin(async move { audit::finally(&self, &nodes).await })
     }
 
+    fn replicas(self: Arc<Self>) -> BoxFuture<'static, Vec<String>> {
+        Box::pin(async move {
+            let mut names = Vec::new();
+            for server in self.servers() {
+                if self.open(&server, self.settings.isolation).await.is_ok_and(|session| session.is_replica) {
+                    names.push(server.name);
+                }
+            }
+            names
+        })
+    }
+
     fn so_far(&self) -> Audit {
         let mut journal = self.journal();
         journal.flush();

@@ -25,6 +25,8 @@ pub(crate) struct Session {
     pub settings: Vec<String>,
     /// The last statement that has failed.
     pub failed: String,
+    /// The [row](Statement::row) of the next statements.
+    pub row: Option<u64>,
     /// `None` after an error, because a late reply must not be taken for that of the next statement.
     connection: Option<Connection>,
     sender: Sender,
@@ -50,6 +52,7 @@ impl Session {
             is_replica: false,
             settings: Vec::new(),
             failed: String::new(),
+            row: None,
             connection: Some(connection),
             sender: if level == database.settings.isolation { Sender::Settings } else { Sender::Other },
             unit: database.next_unit(),
@@ -95,6 +98,7 @@ impl Session {
         let connection = self.connection.as_mut().ok_or(Error::Io(std::io::ErrorKind::NotConnected.into()))?;
         let sent = Instant::now();
         let result = timeout_at(self.deadline, connection.query(sql)).await.unwrap_or(Err(Error::Timeout));
+        self.row = self.row.filter(|_| result.is_ok());
         self.record(sql, sent, &result.as_ref().map_or_else(Error::to_string, Reply::to_string));
         if let Err(error) = &result {
             self.examine(sql, error);
@@ -127,9 +131,9 @@ impl Session {
     fn record(&mut self, sql: &str, sent: Instant, answer: &str) {
         let mut journal = self.database.journal();
         self.answered_ns = journal.time(Instant::now().into());
-        let Session { sender, unit, answered_ns, .. } = *self;
+        let Session { sender, unit, answered_ns, row, .. } = *self;
         let sent_ns = journal.time(sent.into());
-        journal.add(&Statement { sender, unit, sent_ns, answered_ns, node: &self.node, sql, answer });
+        journal.add(&Statement { sender, unit, sent_ns, answered_ns, node: &self.node, sql, answer, row });
     }
 
     fn examine(&mut self, sql: &str, error: &Error) {

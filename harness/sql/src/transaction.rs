@@ -47,7 +47,9 @@ impl Transaction<'_> {
         let may_lock = !self.session.is_replica && frame.writes != Some(false);
         let mut results = Vec::new();
         for step in steps {
-            results.push(self.run_step(step, may_lock && step.keys.len() == 1).await?);
+            let result = self.run_step(step, may_lock && step.keys.len() == 1).await;
+            self.session.row = None;
+            results.push(result?);
             self.pause().await;
         }
         Ok(results)
@@ -67,6 +69,8 @@ impl Transaction<'_> {
         let path = self.chooser.choose(|entry| entry.path.as_ref().filter(|path| !(locks && path.only_reads)));
         let element_bytes = self.chooser.selection.value(|entry| entry.element_bytes);
         let execution = Execution { step, form, path, element_bytes };
+        // A locking test for a row tries to insert it.
+        self.session.row = (step.writes() || step.action == Action::Exists && locks).then_some(step.keys[0].1);
         if !step.writes() {
             return execution.run(self.session).await;
         }

@@ -12,24 +12,27 @@ use std::{
 };
 use whitewater_model::{
     checker::{Results, Violation, Witness, WitnessOperation},
-    store::{RunDir, Sender, Statement},
+    store::{RunDir, Sender, Statement, Subject, read_json},
     verdict::INTEGRITY,
 };
 
 /// The number of the last jobs, and of the last batches, that a proof shows.
 const JOBS_MAX: usize = 3;
+/// The number of other writers of its row that a proof shows.
+const WRITERS_MAX: usize = 2;
 /// The number of sessions that fit side by side. Further ones share the columns.
 pub const COLUMNS_MAX: usize = 4;
 
 pub const LEGEND: &str = "Each key is a row of ww_lists: k7 has the id 7. Transactions append unique numbers to its list, and n \
-    counts them. Other transactions ran at the same time, and are left out. Statements and answers are in the order in which \
-    the client sent and got them.";
+    counts them. Only statements that are then undone write the number 0. Audits run at REPEATABLE READ. Statements and answers \
+    are in the order in which the client sent and got them. Sessions marked as nearby may be unrelated; all others that ran \
+    at the same time are left out.";
 
 #[derive(Default)]
 pub struct Proofs<'a> {
     pub schema: Vec<Sent>,
     pub settings: Vec<Sent>,
-    /// For the first violation of each property. Those with fewer sessions come first.
+    /// For the first violation of each property. That of a search's finding comes first, then those with fewer sessions.
     pub proofs: Vec<Proof<'a>>,
 }
 
@@ -68,16 +71,26 @@ struct Units<'a> {
     names: BTreeMap<u64, String>,
     jobs: BTreeSet<u64>,
     batches: BTreeSet<u64>,
+    /// The row that has a wrong value. The operations that prove this often lack the write that has caused it.
+    row: Option<u64>,
+    /// The end of the first operation, or the time of an audit's finding.
+    moment: u64,
+    /// The other writers of the row that are nearest to that time: the distance in ns, the unit and the sender.
+    writers: Vec<(u64, u64, Sender)>,
 }
 
 impl<'a> Units<'a> {
     fn of(checker: &str, violation: &'a Violation) -> Option<Units<'a>> {
-        let awaited = match &violation.witness {
-            Witness::Operations { operations, .. } => Vec::from_iter(operations),
-            _ if checker == INTEGRITY => Vec::new(),
+        let (awaited, row) = match &violation.witness {
+            Witness::Operations { operations, key, order, .. } => {
+                let row = key.strip_prefix('k').and_then(|id| id.parse().ok());
+                (Vec::from_iter(operations), row.filter(|_| order.edges.len() < 2))
+            }
+            _ if checker == INTEGRITY => (Vec::new(), None),
             _ => return None,
         };
         let since = awaited.iter().map(|operation| operation.start).min().unwrap_or(0);
+        let moment = awaited.iter().filter_map(|operation| operation.end).min().or(violation.time).unwrap_or(0);
         Some(Units {
             violation,
             awaited,
@@ -85,15 +98,20 @@ impl<'a> Units<'a> {
             names: BTreeMap::new(),
             jobs: BTreeSet::new(),
             batches: BTreeSet::new(),
+            row,
+            moment,
+            writers: Vec::new(),
         })
     }
 
-    fn note(&mut self, &Statement { sender, unit, sent_ns, answered_ns, .. }: &Statement<'_>) {
+    fn note(&mut self, &Statement { sender, unit, sent_ns, answered_ns, row, .. }: &Statement<'_>) {
+        if sender == Sender::Audit && self.names.contains_key(&unit) {
+            self.row = self.row.or(row);
+        }
         let is_its = |it: &&WitnessOperation| {
             sender == Sender::Client(it.process) && (it.start..=it.end.unwrap_or(u64::MAX)).contains(&sent_ns)
         };
-        let usual_name =
-            || if let Sender::Client(process) = sender { format!("process {process}") } else { sender.to_string() };
+        let usual_name = || name_of(sender);
         if let Some(position) = self.awaited.iter().position(is_its) {
             let operation = self.awaited.remove(position);
             self.names
@@ -109,16 +127,32 @@ impl<'a> Units<'a> {
         }
     }
 
+    fn note_writer(&mut self, &Statement { sender, unit, sent_ns, answered_ns, row, .. }: &Statement<'_>) {
+        let is_writer = row.is_some() && row == self.row && sender != Sender::Audit;
+        let is_known = || self.names.contains_key(&unit) || self.writers.iter().any(|(_, known, _)| *known == unit);
+        if is_writer && Some(sent_ns) <= self.violation.time && !is_known() {
+            self.writers.push((answered_ns.abs_diff(self.moment), unit, sender));
+            self.writers.sort_by_key(|(distance, ..)| *distance);
+            self.writers.truncate(WRITERS_MAX);
+        }
+    }
+
     /// Returns each unit with the name of its session.
     fn all(&self) -> Vec<(u64, String)> {
         let mut all = Vec::from_iter(self.names.clone());
         all.sort_by_key(|(_, name)| (name.len(), name.clone()));
+        let nearby = |sender| format!("nearby: {}", name_of(sender));
+        all.extend(self.writers.iter().map(|(_, unit, sender)| (*unit, nearby(*sender))));
         for (units, sender) in [(&self.jobs, Sender::Maintenance), (&self.batches, Sender::Batch)] {
             let last = units.iter().rev().take(JOBS_MAX).filter(|unit| !self.names.contains_key(unit));
-            all.extend(last.map(|unit| (*unit, sender.to_string())));
+            all.extend(last.map(|unit| (*unit, nearby(sender))));
         }
         all
     }
+}
+
+fn name_of(sender: Sender) -> String {
+    if let Sender::Client(process) = sender { format!("process {process}") } else { sender.to_string() }
 }
 
 /// Returns whether the report of a run has a proof. It is rendered after the verdict is printed.
@@ -150,7 +184,9 @@ impl Proofs<'_> {
             _ => all.iter_mut().for_each(|units| units.note(statement)),
         });
         all.retain(|units| !units.names.is_empty());
-        all.sort_by_key(|units| units.names.len());
+        let subject = read_json::<Subject>(&run.dir.subject()).map(|it| it.summary).unwrap_or_default();
+        all.sort_by_key(|units| (units.violation.summary != subject, units.names.len()));
+        for_each_statement(run, |statement| all.iter_mut().for_each(|units| units.note_writer(statement)));
 
         let wanted = all.iter().flat_map(Units::all).map(|(unit, _)| unit).chain(schema).chain(settings);
         let mut sent = BTreeMap::from_iter(wanted.map(|unit| (unit, Vec::new())));

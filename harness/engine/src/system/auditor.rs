@@ -15,6 +15,9 @@ pub trait Auditor: Send + Sync {
     /// Audits these nodes after the final reads. The error says why an audit has not ended.
     fn audit_finally(self: Arc<Self>, nodes: Vec<String>) -> BoxFuture<'static, Result<(), String>>;
 
+    /// Returns the nodes that say that they are read-only.
+    fn replicas(self: Arc<Self>) -> BoxFuture<'static, Vec<String>>;
+
     fn so_far(&self) -> Audit;
 }
 

@@ -14,6 +14,8 @@ pub struct Statement<'a> {
     pub node: &'a str,
     pub sql: &'a str,
     pub answer: &'a str,
+    /// The ID of the row that its step writes, or that an audit has found damaged. `None` after an error.
+    pub row: Option<u64>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -48,7 +50,7 @@ impl fmt::Display for Sender {
 
 impl<'a> Statement<'a> {
     pub fn write(&self, lines: &mut String) {
-        let Statement { sender, unit, sent_ns, answered_ns, node, sql, answer } = self;
+        let Statement { sender, unit, sent_ns, answered_ns, node, sql, answer, row } = self;
         write!(lines, "{sender}\t{unit}\t{sent_ns}\t{answered_ns}\t{node}").expect("a string takes any text");
         for text in [sql, answer] {
             lines.push('\t');
@@ -57,6 +59,9 @@ impl<'a> Statement<'a> {
             } else {
                 *lines += text;
             }
+        }
+        if let Some(row) = row {
+            write!(lines, "\t{row}").expect("a string takes any text");
         }
         lines.push('\n');
     }
@@ -73,6 +78,7 @@ impl<'a> Statement<'a> {
             node: fields.next()?,
             sql: fields.next()?,
             answer: fields.next()?,
+            row: fields.next().and_then(|row| row.parse().ok()),
         })
     }
 }
@@ -85,9 +91,9 @@ mod tests {
     proptest! {
         #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
         #[test]
-        fn any_text_stays_in_its_field(text in "[a\t\né ]{0,9}", position in 0..9usize, unit: u64) {
+        fn any_text_stays_in_its_field(text in "[a\t\né ]{0,9}", position in 0..9usize, unit: u64, row: Option<u64>) {
             let sender = NAMES.get(position).map_or(Sender::Client(unit), |(sender, _)| *sender);
-            let statement = Statement { sender, unit, sent_ns: 1, answered_ns: 2, node: "n1", sql: &text, answer: &text };
+            let statement = Statement { sender, unit, sent_ns: 1, answered_ns: 2, node: "n1", sql: &text, answer: &text, row };
             let mut lines = String::new();
             statement.write(&mut lines);
             let spaced = text.replace(['\t', '\n'], " ");

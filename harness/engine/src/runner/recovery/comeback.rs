@@ -111,6 +111,7 @@ pub(crate) async fn read_finally(
     let (limit, workload_end) = (Duration::from_millis(cluster.test().recovery_ms), clients.clock.now());
     let rounds = clients.workload.checkers().iter().map(|checker| checker.rounds()).max().unwrap_or(Rounds::One);
     let mut readers = readers(cluster, clients, leaders, limit, rounds);
+    leave_out_replicas(cluster, clients, &mut readers).await;
     let (mut reads, mut shortfalls) = (reads.to_vec(), Shortfalls::default());
     let mut pacing = Pacing::new(limit);
     let sessions = Sessions::default();
@@ -216,6 +217,18 @@ fn readers(cluster: &Cluster, clients: &Clients, leaders: &Leaders, limit: Durat
     };
     let homes = clients.nodes[..clients.homes].iter().map(|node| &node.name).enumerate();
     homes.filter(|(_, node)| cluster.state(node) == ProcessState::Running).map(reader).collect()
+}
+
+/// A read-only replica may lag for any time, so a commit that it lacks is not lost. Its copy of the data is compared later.
+async fn leave_out_replicas(cluster: &Cluster, clients: &Clients, readers: &mut Vec<Reader>) {
+    let Some(auditor) = cluster.system().capabilities().inspector.auditor().filter(|_| readers.len() > 1) else {
+        return;
+    };
+    let replicas = auditor.replicas().await;
+    let is_replica = |reader: &Reader| reader.home.is_some_and(|home| replicas.contains(&clients.nodes[home].name));
+    if !readers.iter().all(is_replica) {
+        readers.retain(|reader| !is_replica(reader));
+    }
 }
 
 /// Returns a phrase such as `k1, k2, k3 and 5 other keys`.

@@ -88,7 +88,7 @@ async fn await_all(
         if pause == PAUSES[1]
             && let Err(error) = wait_for_service(cluster.system(), kind, &nodes, nodes.len(), timeout, patience).await
         {
-            return vec![format!("the healed cluster served, and then did not for {}: {error}", Span(patience))];
+            return vec![format!("the cluster served, and then did not for {}: {error}", Span(patience))];
         }
         let now = progress(cluster).await;
         // Messages may cease to show that a node is a member, whereas a single status may only be late.

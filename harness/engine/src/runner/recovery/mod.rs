@@ -173,9 +173,9 @@ impl TestRun<'_> {
                 let (limit, all) = (humantime::format_duration(limit), self.cluster.nodes().len());
                 let healed = match core.names.len() {
                     healed if healed == all => "cluster".to_owned(),
-                    _ => format!("majority, {},", core.names.join(" ")),
+                    _ => format!("healed majority, {},", core.names.join(" ")),
                 };
-                let sentence = format!("the healed {healed} did not serve again within {limit}: {}", error.sentence);
+                let sentence = format!("the {healed} did not serve again within {limit}: {}", error.sentence);
                 NotServed { sentence, ..error }
             }),
             // After an interruption, the wait continues for at most this time. A second one ends the whole program
