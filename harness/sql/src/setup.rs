@@ -37,7 +37,8 @@ pub(crate) async fn prepare(database: &Arc<Database>) -> io::Result<()> {
     }
     for server in database.servers() {
         check_copy(database, &server).await.map_err(|error| {
-            let advice = "the nodes that clients use have to replicate one database";
+            let advice =
+                "the nodes that clients use have to replicate one database, and its log may say why it does not";
             io::Error::other(format!("{} has not got the new table ({error}); {advice}", server.name))
         })?;
     }

@@ -130,14 +130,20 @@ impl Cluster {
 
     async fn prepare(&self, limit: Duration) -> Result<(), WorldError> {
         let (nodes, start) = (self.endpoints(), self.now());
+        let mut earlier = None;
         loop {
             let left = limit.saturating_sub(self.now() - start);
             match within(left + POLL, self.system.capabilities().startup.prepare(&nodes)).await {
                 Ok(()) => return Ok(()),
                 Err(error) if error.kind() == io::ErrorKind::InvalidInput => return Err(WorldError::Unprepared(error)),
-                Err(error) if self.now() - start >= limit => return Err(WorldError::NotPrepared { limit, error }),
-                Err(_) => self.sleep(self.poll_pause(start)).await,
+                Err(error) if self.now() - start >= limit => {
+                    // The last attempt has had little time, so its timeout would hide the cause.
+                    let error = earlier.filter(|_| error.kind() == io::ErrorKind::TimedOut).unwrap_or(error);
+                    return Err(WorldError::NotPrepared { limit, error });
+                }
+                Err(error) => earlier = Some(error),
             }
+            self.sleep(self.poll_pause(start)).await;
         }
     }
 }
