@@ -89,7 +89,7 @@ func (c *client) perform(r request) object {
 	case r.Type == "read" && answer == "nil":
 		done["value"] = nil
 	case r.Type == "read":
-		done["value"] = strings.Trim(answer, `"`) // Whitewater takes "5" for 5.
+		done["value"] = strings.Trim(answer, `"`) // Whitewater accepts a number as a string, too.
 	}
 	return done
 }
@@ -112,7 +112,7 @@ func main() {
 		}
 		body := c.perform(message.Body)
 		body["in_reply_to"] = message.Body.MsgID
-		body["node"] = message.Dest // This client asks only its own node, so that one has answered.
+		body["node"] = message.Dest // The node that answered. This client always asks the same one.
 		if err := output.Encode(object{"src": message.Dest, "dest": message.Src, "body": body}); err != nil {
 			log.Fatal(err)
 		}

@@ -57,7 +57,7 @@ async function perform({ type, key, value, from, to }) {
       return {};
     case "read": {
       const answer = await ask(`get ${key}`);
-      // Whitewater takes "5" for 5.
+      // Whitewater accepts a number as a string, too.
       return { value: answer === "nil" ? null : answer };
     }
     case "write":
@@ -83,7 +83,7 @@ for await (const line of createInterface({ input: process.stdin })) {
     body = { type: "error", code: error.code, text: error.message };
   }
   body.in_reply_to = request.msg_id;
-  body.node = dest; // This client asks only its own node, so that one has answered.
+  body.node = dest; // The node that answered. This client always asks the same one.
   console.log(JSON.stringify({ src: dest, dest: src, body }));
 }
 server?.socket.destroy();

@@ -50,7 +50,7 @@ def perform(request):
         return {}
     if kind == "read":
         value = ask(f"get {key}")
-        return {"value": None if value == "nil" else value}  # Whitewater takes "5" for 5.
+        return {"value": None if value == "nil" else value}  # Whitewater accepts a number as a string, too.
     if kind == "write":
         ask(f"set {key} {request['value']}")
         return {}
@@ -69,5 +69,5 @@ for line in sys.stdin:
     except Failure as failure:
         body = {"type": "error", "code": failure.code, "text": failure.text}
     body["in_reply_to"] = request["msg_id"]
-    body["node"] = message["dest"]  # This client asks only its own node, so that one has answered.
+    body["node"] = message["dest"]  # The node that answered. This client always asks the same one.
     print(json.dumps({"src": message["dest"], "dest": message["src"], "body": body}), flush=True)

@@ -54,7 +54,7 @@ impl Client {
             "init" => {}
             "read" => {
                 let value = self.ask(&format!("get {key}"))?;
-                // Whitewater takes "5" for 5.
+                // Whitewater accepts a number as a string, too.
                 body["value"] = if value == "nil" { Value::Null } else { value.trim_matches('"').into() };
             }
             "write" => {
@@ -82,7 +82,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         let error = |Failure(code, text)| json!({"type": "error", "code": code, "text": text});
         let mut body = client.perform(request).unwrap_or_else(error);
         body["in_reply_to"] = request["msg_id"].clone();
-        // This client asks only its own node, so that one has answered.
+        // The node that answered. This client always asks the same one.
         body["node"] = message["dest"].clone();
         println!("{}", json!({"src": message["dest"], "dest": message["src"], "body": body}));
     }

@@ -154,7 +154,7 @@ pub(crate) const REPORTS: &[(&str, &str, &str)] = &[
         "23:46:28 UTC - mysqld got signal 11 ;\nThread pointer: 0xNUMBER\nstack_bottom = NUMBER thread_stack 0x100000\n\
          /bin/mysqld(handle_fatal_signal+0xa6) [0xNUMBER]\n/lib/libc.so.6(+0x3c050) [0x7f2a]\n\
          /bin/mysqld(Log::FUNCTION(THD*, bool) const+0xNUMBER) [0x55aa]\n\nTrying to get some variables.",
-        "got signal #",
+        "got signal 11",
         "Log::append",
     ),
 ];
