@@ -18,6 +18,9 @@ use std::{
 
 /// Only the first role can have these keys.
 const FIRST_ROLE_KEYS: [&str; 5] = ["leader", "join_command", "fail_over", "start_limit", "wall_clock_only"];
+/// The ends of the names of variables whose value is often the name of an application.
+const LOGIN_VARIABLES: [&str; 8] =
+    ["_USER", "_USERNAME", "_PASS", "_PASSWD", "_PASSWORD", "_DB", "_DATABASE", "_VHOST"];
 
 #[derive(Clone, Copy, PartialEq)]
 pub enum Purpose {
@@ -50,10 +53,7 @@ impl<'a> Purposes<'a> {
         for (name, service) in stack.services().filter(|(name, _)| !is_job(stack, name)) {
             let mut uses = BTreeSet::from_iter(service.depends_on.keys().map(String::as_str));
             for text in service.command_texts().chain(service.environment.values().flatten()) {
-                // A database often has the name of the application that waits for it.
-                uses.extend(
-                    names.mentioned(text).filter(|other| !stack.services[*other].depends_on.contains_key(name)),
-                );
+                uses.extend(names.mentioned(text).filter(|other| !is_named_after(stack, names, name, other)));
                 uses.extend(addresses::find(text).filter_map(|(_, address)| fixed.owner(address)));
             }
             uses.retain(|other| *other != name && !is_job(stack, other));
@@ -169,6 +169,19 @@ impl<'a> Purposes<'a> {
         };
         server.service.replicas() > 1 || self.servers.iter().any(is_peer)
     }
+}
+
+/// Returns whether a server mentions an application only because its database or its user has the same name.
+fn is_named_after(stack: &Stack, names: &Names<'_>, server: &str, application: &str) -> bool {
+    let has_address = |user: &str, used: &str| {
+        let service = &stack.services[user];
+        let others =
+            service.environment.iter().filter(|(name, _)| !LOGIN_VARIABLES.iter().any(|end| name.ends_with(end)));
+        let mut texts = service.command_texts().chain(others.filter_map(|(_, value)| value.as_ref()));
+        texts.any(|text| names.mentioned(text).any(|name| name == used))
+    };
+    stack.services[application].depends_on.contains_key(server)
+        || has_address(application, server) && !has_address(server, application)
 }
 
 fn is_job(stack: &Stack, name: &str) -> bool {

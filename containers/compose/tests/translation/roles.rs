@@ -147,3 +147,12 @@ fn the_examples_of_the_manual_have_no_warning() {
         assert_eq!(Project::new(example).translation().warnings, [""; 0]);
     }
 }
+
+#[test]
+fn a_database_whose_user_has_the_name_of_the_application_is_a_dependency() {
+    let application = "wiki: {image: w, restart: always, environment: [DB_HOST=db]}";
+    for (variable, is_dependency) in [("POSTGRES_USER", true), ("PEER", false)] {
+        let database = format!("db: {{image: d, environment: [{variable}=wiki]}}");
+        assert_eq!(Project::of_services(&[application, &database]).role("db")["dependency"] == true, is_dependency);
+    }
+}
