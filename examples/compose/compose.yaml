@@ -25,3 +25,5 @@ volumes:
 x-whitewater:
   test:
     commands: commands
+  commands:
+    expected: ["curl: ("]
