@@ -158,6 +158,20 @@ impl Cluster {
         }
     }
 
+    /// Waits until all nodes are healthy. A start does not show that: a supervisor may keep restarting a node that fails.
+    ///
+    /// # Errors
+    /// A sentence about the first node that stays unhealthy.
+    #[doc(hidden)]
+    pub async fn await_all_healthy(&self) -> Result<(), String> {
+        for node in self.nodes() {
+            self.await_health(node).await.map_err(|Unhealthy { error, last_output, .. }| {
+                format!("{node} is not healthy: {error}; its last output:\n{last_output}")
+            })?;
+        }
+        Ok(())
+    }
+
     /// Returns whether a node is down after an end that no rule excuses.
     pub fn has_crashed_node(&self) -> bool {
         self.unexpected_exits().iter().any(|exit| self.state(&exit.node) == ProcessState::Dead)

@@ -13,10 +13,13 @@ pub(super) async fn examine(test: &RunSpec, system: Arc<dyn System>, run: &RunDi
             return;
         }
     };
-    lines.say("start", Ok(format!("the nodes were ready after {}", since(start))));
     let mut nodes = [test.job_names(), test.node_names()].concat();
     nodes.dedup_by_key(|node| test.role_name(node));
     let steps = async {
+        let healthy = cluster.await_all_healthy().await;
+        if !lines.say("start", healthy.map(|()| format!("the nodes were ready after {}", since(start)))) {
+            return;
+        }
         for node in &nodes {
             let outcome = if test.job_names().contains(node) || cluster.has_completed(node) {
                 Ok("it has exited with 0, and gets no faults".to_owned())
