@@ -120,6 +120,13 @@ impl Test {
         self.nodes_by_role().into_iter().map(quorum).collect()
     }
 
+    /// Returns whether service needs each node of the role that the faults prefer, as with one database behind a pooler.
+    #[doc(hidden)]
+    pub fn needs_each_target(&self) -> bool {
+        let preferred = self.nodes_by_role().into_iter().find(|(role, _)| self.aims_at(Some(&role.name)));
+        preferred.is_some_and(|(role, nodes)| role.needs.of(nodes.len()) == nodes.len())
+    }
+
     /// Returns whether the drawn faults can take the leader away. Those that aim at another role or at one process may not.
     pub fn can_hit_leader(&self) -> bool {
         self.first_nodes().len() > 1 && self.aims_at(None) && self.process.is_none()
@@ -140,5 +147,7 @@ mod tests {
         let roles = ["n3", "n4", "n6", "n7"].map(|node| test.role_of(node).expect("a role").name.as_str());
         assert_eq!(roles, ["db", "agent", "proxy", "db"]);
         assert_eq!((test.nodes_of("cache"), Test::example().first_nodes().len()), (None, 3));
+        let needs_each = |role: Option<&str>| Test { role: role.map(Into::into), ..test.clone() }.needs_each_target();
+        assert_eq!([None, Some("agent"), Some("proxy")].map(needs_each), [false, false, true]);
     }
 }

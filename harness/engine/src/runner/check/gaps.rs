@@ -104,7 +104,8 @@ pub(crate) fn of_faults(facts: &Facts, record: &Record, coverage: &[Situation], 
     let has_fail_overs = facts.profile.has_links && test.demands_service() && !test.checks_only_health();
     let needed = match facts.are_named {
         // Without a fail-over, no other node can serve in place of one that is down.
-        _ if !has_fail_overs || !kind_of(test).shows_service() || facts.are_scheduled => Service::Ever,
+        _ if !has_fail_overs || test.needs_each_target() => Service::Ever,
+        _ if !kind_of(test).shows_service() || facts.are_scheduled => Service::Ever,
         true => Service::DuringEach,
         false => Service::DuringAny,
     };
