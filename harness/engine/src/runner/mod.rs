@@ -27,6 +27,8 @@ pub use check::shown::{never_succeeded, untested_operations};
 pub use clock::Clock;
 pub use error::RunError;
 pub use event::{Observer, Phase, Progress, RunEvent, SetupProgress};
+#[doc(hidden)]
+pub use recovery::service::KEY as PROBE_KEY;
 pub use recovery::service::wait_for_service;
 pub use setup::offered::offered;
 pub use setup::readiness::{NotUp, await_cluster};

@@ -15,7 +15,7 @@ use std::{
 use tokio::{sync::mpsc, time::sleep};
 
 /// The key for the test operations. No workload uses it.
-pub(crate) const KEY: &str = "whitewater:probe";
+pub const KEY: &str = "whitewater:probe";
 /// No workload has so many holders of leases.
 const FIRST_HOLDER: u64 = 1_000_000_000;
 /// The least time between two attempts.

@@ -2,6 +2,7 @@
 
 mod answer;
 mod first_read;
+mod probe;
 mod request;
 mod table;
 #[cfg(test)]
@@ -47,6 +48,9 @@ pub struct HttpClient {
     homes: usize,
     /// The node that got the last request.
     asked: Endpoint,
+    /// The status of the last response to the present operation.
+    status: Option<u16>,
+    uses_plain_probe: bool,
     connections: Connections,
 }
 
@@ -70,6 +74,8 @@ impl HttpClient {
             home: spec.home(),
             homes: spec.homes,
             asked: spec.nodes[spec.home()].clone(),
+            status: None,
+            uses_plain_probe: false,
             connections: Connections::default(),
         }
     }
@@ -90,6 +96,7 @@ impl HttpClient {
             let server = SocketAddr::new(target.node.address.ip(), target.port);
             let text = request.text(&target.host, &target.path, fields, &values);
             let response = self.connections.exchange(server, text.as_bytes(), deadline).await?;
+            self.status = Some(response.status);
             let is_followed = request.follow_redirects == Some(true) && REDIRECTIONS.contains(&response.status);
             let Some(location) = response.header("location").filter(|_| is_followed) else { return Ok(response) };
             target = self.redirected(target, location).ok_or_else(|| CallError::MovedNowhere(location.to_owned()))?;
@@ -201,7 +208,12 @@ impl HttpClient {
 impl Client for HttpClient {
     fn call<'a>(&'a mut self, operation: &'a Invocation, timeout: Duration) -> BoxFuture<'a, Answer> {
         Box::pin(async move {
-            let result = self.perform(operation, Instant::now() + timeout).await;
+            let deadline = Instant::now() + timeout;
+            let result = if probe::has_key(&operation.value) {
+                Box::pin(self.probe(operation, deadline)).await
+            } else {
+                self.perform(operation, deadline).await
+            };
             let answer = Answer::of(result, operation, self.asked.name.clone());
             self.home = (self.home + usize::from(answer.is_unavailable)) % self.homes;
             answer

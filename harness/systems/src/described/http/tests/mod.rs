@@ -23,12 +23,16 @@ fn client(text: &str, node: Endpoint) -> HttpClient {
 
 /// Performs an operation at a server with these responses. Returns its completion, and the number of requests.
 async fn call(table: &str, f: &str, responses: &[&str]) -> (Completion, usize) {
+    call_with_key("k", table, f, responses).await
+}
+
+async fn call_with_key(key: &str, table: &str, f: &str, responses: &[&str]) -> (Completion, usize) {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
     let node = Endpoint { name: "n1".to_owned(), address: listener.local_addr().expect("an address") };
     let port = node.address.port();
     let text = format!("port = {port}\npath = '/'\nbody = '{{request}}'\n{f} = {{ {table} }}");
     let mut client = client(&text, node);
-    let (operation, mut requests) = (Invocation::new(f, json!(["k", [1, 2]])), 0);
+    let (operation, mut requests) = (Invocation::new(f, json!([key, [1, 2]])), 0);
     let serve = async {
         for response in responses.iter().cycle() {
             let (mut stream, _) = listener.accept().await.expect("a client");
@@ -73,6 +77,15 @@ async fn an_answer_is_unknown_unless_the_file_describes_it() {
         let (completion, requests) = call("follow_redirects = true", "write", &responses).await;
         assert_eq!((completion.outcome, requests), (Ok, 2), "{location}");
     }
+}
+
+#[tokio::test]
+async fn only_a_probe_whose_key_is_refused_is_sent_again() {
+    use crate::runner::PROBE_KEY;
+    let (refused, failed) = (["400\n\n", "200\n\n7"], ["503\n\n", "200\n\n7"]);
+    let read = |key, responses| call_with_key(key, "value = ''", "read", responses);
+    assert_eq!(read(PROBE_KEY, &refused).await, (Completion::ok(json!([PROBE_KEY, 7])), 2));
+    assert_eq!([read(PROBE_KEY, &failed).await.1, read("k", &refused).await.1], [1, 1]);
 }
 
 #[tokio::test]
