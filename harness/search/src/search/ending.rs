@@ -195,6 +195,7 @@ impl Search<'_> {
             state.started_commands.extend(results.stats.operations.keys().cloned());
         }
         state.coverage.add_trial(&proposal.faults, results, now_s);
+        state.coverage.features.add_trial(proposal.test.variant.as_deref(), results);
     }
 }
 

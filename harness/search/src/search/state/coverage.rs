@@ -91,7 +91,6 @@ impl Coverage {
                 self.actions.entry(action.to_owned()).or_default().add(has_worked(fault));
             }
         }
-        self.features.add_trial(results);
         for situation in &results.coverage {
             let first = self.situations.entry(situation.name.clone()).or_default();
             *first = first.or((situation.count > 0).then_some(now_s));

@@ -18,6 +18,9 @@ const CANDIDATES: usize = 16;
 pub struct FeatureCoverage {
     /// The trials of each feature, and in how many of them it worked.
     pub single: BTreeMap<String, Tally>,
+    /// The same for each variant.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    by_variant: BTreeMap<String, BTreeMap<String, Tally>>,
     /// The features that have worked together with each one, of those after it in the alphabet.
     partners: BTreeMap<String, BTreeSet<String>>,
     /// The number of pairs that a trial can have, in the variant with the most.
@@ -41,17 +44,31 @@ impl FeatureCoverage {
         self.single.iter().filter(|(_, tally)| tally.worked == 0).map(|(name, _)| name.as_str()).collect()
     }
 
+    /// Returns each variant with the features that keep failing in it, although they work in another.
+    pub fn failing_in_variants(&self) -> impl Iterator<Item = (&str, Vec<&str>)> {
+        let untested = self.untested();
+        self.by_variant.iter().filter_map(move |(variant, tallies)| {
+            let failing = tallies.iter().filter(|(_, tally)| tally.is_hopeless()).map(|(name, _)| name.as_str());
+            let names = Vec::from_iter(failing.filter(|name| !untested.contains(name)));
+            (!names.is_empty()).then_some((variant.as_str(), names))
+        })
+    }
+
     pub(in crate::search) fn list(&mut self, offered: &[Feature]) {
         offered.iter().for_each(|feature| _ = self.single.entry(feature.name.to_owned()).or_default());
         let possible = pairs(offered).filter(|(one, other)| one.can_be_drawn_with(other)).count();
         self.possible_pairs = self.possible_pairs.max(possible);
     }
 
-    pub(super) fn add_trial(&mut self, results: &Results) {
+    pub(in crate::search) fn add_trial(&mut self, variant: Option<&str>, results: &Results) {
         let mut used = Vec::new();
         for situation in &results.coverage {
             if let SituationKind::Feature(name) = situation.kind() {
                 self.single.entry(name.to_owned()).or_default().add(situation.count > 0);
+                if let Some(variant) = variant {
+                    let tallies = self.by_variant.entry(variant.to_owned()).or_default();
+                    tallies.entry(name.to_owned()).or_default().add(situation.count > 0);
+                }
                 used.extend((situation.count > 0).then(|| name.to_owned()));
             }
         }
@@ -63,6 +80,9 @@ impl FeatureCoverage {
 
     pub(super) fn merge(&mut self, other: FeatureCoverage) {
         Tally::merge(&mut self.single, other.single);
+        for (variant, tallies) in other.by_variant {
+            Tally::merge(self.by_variant.entry(variant).or_default(), tallies);
+        }
         other.partners.into_iter().for_each(|(name, more)| self.partners.entry(name).or_default().extend(more));
         self.possible_pairs = self.possible_pairs.max(other.possible_pairs);
     }
@@ -99,6 +119,18 @@ mod tests {
     use whitewater_model::features::Group;
 
     #[test]
+    fn a_feature_that_works_in_only_one_variant_is_named_for_the_other() {
+        let mut coverage = FeatureCoverage::default();
+        let used = |name, count| Situation { name: SituationKind::Feature(name).name(), summary: String::new(), count };
+        for (variant, count) in [("single", 1), ("cluster", 0)].repeat(10) {
+            let results = Results { coverage: vec![used("two-phase", count), used("merge", 0)], ..Results::default() };
+            coverage.add_trial(Some(variant), &results);
+        }
+        assert_eq!(coverage.untested(), ["merge"]);
+        assert_eq!(Vec::from_iter(coverage.failing_in_variants()), [("cluster", vec!["two-phase"])]);
+    }
+
+    #[test]
     fn few_trials_cover_all_pairs() {
         let feature = |name| Feature { name, group: Group { name: "", per_run: 1..=4 }, not_with: &[] };
         let offered = Vec::from_iter("a b c d e f g h i j".split(' ').map(feature));
@@ -111,10 +143,10 @@ mod tests {
                 summary: String::new(),
                 count: 1,
             };
-            coverage.add_trial(&Results {
-                coverage: coverage.choose(&offered, seed).iter().map(used).collect(),
-                ..Results::default()
-            });
+            coverage.add_trial(
+                None,
+                &Results { coverage: coverage.choose(&offered, seed).iter().map(used).collect(), ..Results::default() },
+            );
         }
         assert_eq!((coverage.tested_pairs(), coverage.possible_pairs), (45, 45));
     }

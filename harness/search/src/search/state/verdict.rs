@@ -30,6 +30,9 @@ impl State {
             [name] => Some(format!("the {one} {name} was not tested")),
             _ => Some(format!("the {many} {} were not tested", names.join(", "))),
         }));
+        for (variant, features) in self.coverage.features.failing_in_variants() {
+            remarks.push(format!("in the variant {variant}, these features never worked: {}", features.join(", ")));
+        }
         remarks.extend(self.untried());
         remarks.extend((self.deterministic_trials == 0 && self.trials > 0).then(|| ONLY_REAL.to_owned()));
         remarks
