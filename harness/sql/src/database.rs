@@ -84,6 +84,8 @@ pub struct Database {
     pub(crate) supported: OnceLock<Selection>,
     pub(crate) is_under_load: AtomicBool,
     servers: Mutex<BTreeSet<Server>>,
+    /// The nodes that were read-only when they last answered.
+    replicas: Mutex<BTreeSet<String>>,
     /// The servers that have had no audit since the last job, or since the last start of any node.
     pub(crate) unaudited: Mutex<BTreeSet<Server>>,
     /// The units whose clients are in the middle of a two-phase commit.
@@ -106,6 +108,7 @@ impl Database {
             supported: OnceLock::new(),
             is_under_load: AtomicBool::new(false),
             servers: Mutex::default(),
+            replicas: Mutex::default(),
             unaudited: Mutex::default(),
             committing: Mutex::default(),
             highest_id: AtomicU64::new(0),
@@ -119,6 +122,14 @@ impl Database {
     pub fn note_start(&self, server: Option<Server>) {
         lock(&self.servers).extend(server);
         lock(&self.unaudited).extend(self.servers());
+    }
+
+    pub(crate) fn note_role(&self, node: &str, is_replica: bool) {
+        if is_replica {
+            lock(&self.replicas).insert(node.to_owned());
+        } else {
+            lock(&self.replicas).remove(node);
+        }
     }
 
     pub fn servers(&self) -> Vec<Server> {
@@ -215,13 +226,11 @@ impl Auditor for Database {
 
     fn replicas(self: Arc<Self>) -> BoxFuture<'static, Vec<String>> {
         Box::pin(async move {
-            let mut names = Vec::new();
             for server in self.servers() {
-                if self.open(&server, self.settings.isolation).await.is_ok_and(|session| session.is_replica) {
-                    names.push(server.name);
-                }
+                // A node that does not answer keeps its last known role.
+                drop(self.open(&server, self.settings.isolation).await);
             }
-            names
+            lock(&self.replicas).iter().cloned().collect()
         })
     }
 

@@ -73,6 +73,7 @@ impl Session {
         let answer = session.try_query(&session.statements().is_read_only).await?.unwrap_or_default();
         session.is_replica =
             answer.first_value().is_some_and(|it| !["0", "off", "false"].contains(&&*it.to_lowercase()));
+        database.note_role(node, session.is_replica);
         Ok(session)
     }
 

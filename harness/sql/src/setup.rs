@@ -68,7 +68,13 @@ async fn create_supported(database: &Arc<Database>) -> io::Result<Selection> {
                     session.node, session.failed
                 )));
             }
-            Err(Failure(_, error)) => return Err(io::Error::other(error)),
+            Err(Failure(_, error)) if session.failed.is_empty() => return Err(io::Error::other(error)),
+            Err(Failure(_, error)) => {
+                let Session { node, failed, .. } = session;
+                return Err(io::Error::other(format!(
+                    "{node}: {error}; the last statement that failed was `{failed}`"
+                )));
+            }
         }
     }
 }

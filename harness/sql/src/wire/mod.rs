@@ -115,7 +115,10 @@ impl Socket {
 }
 
 fn garbled(cause: impl fmt::Display) -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidData, format!("the answer does not fit `protocol`: {cause}"))
+    io::Error::new(
+        io::ErrorKind::InvalidData,
+        format!("the server's answer is malformed, or `protocol` is wrong: {cause}"),
+    )
 }
 
 fn text(bytes: &[u8]) -> String {
