@@ -14,6 +14,7 @@ const REPORTS: [&str; 5] = [
 ];
 const AFTER_REPORTS: [&str; 8] = [" ", "\t", "}", "- /", "Require stack:", "Node.js v", "BEGIN failed", "Caused by: "];
 const IMPORTS: [&str; 3] = ["import", "require", "use "];
+const EXTENSIONS: [&str; 11] = ["py", "pyc", "so", "js", "mjs", "cjs", "ts", "json", "node", "pm", "class"];
 /// The ends of the names of files that contain modules, or say where they are.
 const CONTAINERS: [&str; 8] = [".zip", ".egg", ".whl", ".pyz", ".jar", ".pth", ".egg-link", "pyvenv.cfg"];
 
@@ -32,7 +33,8 @@ impl MissingModule {
         let Ok(entries) = fs::read_dir(folder) else { return folder.exists() };
         entries.flatten().any(|entry| {
             let (path, name) = (entry.path(), entry.file_name().to_string_lossy().into_owned());
-            let is_named = name.split('.').next() == Some(&self.stem);
+            let is_code = path.extension().is_none_or(|found| EXTENSIONS.iter().any(|known| found == *known));
+            let is_named = (is_code || path.is_dir()) && name.split('.').next() == Some(&self.stem);
             let is_container = path.is_symlink() || CONTAINERS.iter().any(|end| name.ends_with(end));
             is_named || is_container || path.is_dir() && self.may_be_in(&path)
         })
