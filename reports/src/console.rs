@@ -50,6 +50,8 @@ struct State {
     last_line: Option<Instant>,
     /// The real time of the last line about the set-up.
     last_setup_line: Instant,
+    /// The folder with the logs of the nodes, until a slow set-up has named it.
+    logs: Option<std::path::PathBuf>,
     virtual_time: Option<Instant>,
 }
 
@@ -93,6 +95,7 @@ impl Console {
             phases: Vec::new(),
             last_line: None,
             last_setup_line: Instant::now(),
+            logs: None,
             virtual_time: None,
         };
         Console { painter, labels: NodeLabels::default(), bar, out: Mutex::new(out), state: Mutex::new(state) }
@@ -243,6 +246,9 @@ impl Observer for Console {
         };
         let seconds = progress.elapsed.as_secs_f64();
         self.entry(None, "setup", Ink::Faint, &format!("after {seconds:.1} s{time}, {awaited}"));
+        if let Some(logs) = self.state(|state| state.logs.take()) {
+            self.verbatim_entry(None, "setup", Ink::Faint, &format!("the nodes' logs are in {}", logs.display()));
+        }
     }
 
     fn set_open_ended(&self, is_open: bool) {
@@ -253,6 +259,7 @@ impl Observer for Console {
         match event {
             RunEvent::Started { summary, seed, directory, time_limit } => {
                 self.state(|state| state.time_limit = *time_limit);
+                self.state(|state| state.logs = Some(directory.join("nodes")));
                 // The seed is printed first, so that it is known even if the run fails at once.
                 let seed = format!("seed {seed}");
                 let column = seed.chars().count() + 3;
