@@ -210,9 +210,9 @@ impl Kernel {
             SYS_read | SYS_readv | SYS_preadv2 if is_passed && may_poll => {
                 let position = self.call.file.and_then(|file| self.file(file).duplicate.stream_position().ok());
                 let offset = if self.call.number == SYS_preadv2 { fourth } else { 0 };
-                self.visit(mix(mix(first, offset), position.unwrap_or(0)))
+                self.visit_block(mix(mix(first, offset), position.unwrap_or(0)))
             }
-            SYS_pread64 | SYS_preadv if is_passed && may_poll => self.visit(mix(first, fourth)),
+            SYS_pread64 | SYS_preadv if is_passed && may_poll => self.visit_block(mix(first, fourth)),
             SYS_read | SYS_readv | SYS_preadv2 | SYS_recvfrom | SYS_recvmsg | SYS_recvmmsg | SYS_sendmmsg
             | SYS_sendfile | SYS_copy_file_range | SYS_splice | SYS_tee | SYS_vmsplice | SYS_io_submit
             | SYS_getrandom | SYS_accept | SYS_accept4 | SYS_msgrcv | SYS_futex
@@ -252,6 +252,15 @@ impl Kernel {
 
     fn visit_path(&mut self, path: Pointer<u8>) -> Effect {
         self.memory.read_string(path).map_or(Effect::None, |path| self.visit(digest(&path)))
+    }
+
+    fn visit_block(&mut self, place: u64) -> Effect {
+        let futile = self.thread().futile;
+        let effect = self.visit(place);
+        if matches!(effect, Effect::Work) {
+            self.note_new_block(futile);
+        }
+        effect
     }
 
     fn visit(&mut self, place: u64) -> Effect {

@@ -19,6 +19,8 @@ use whitewater_linux::users::Credentials;
 const SLACK: Range<i64> = 50 * MICROSECOND..150 * MICROSECOND;
 /// So many polls in a row may find nothing, before each further one takes twice as long, up to a limit.
 const FUTILE_MAX: u32 = 8;
+/// A thread that reads through a file may look for input before each record. One block has fewer records than this.
+const READER_FUTILE_MAX: u32 = 1024;
 const BACKOFF_MAX: i64 = 2 * MILLISECOND;
 /// The errors from ERESTARTSYS to ERESTART_RESTARTBLOCK, which only a tracer sees.
 const RESTART_CODES: Range<i64> = 512..517;
@@ -42,6 +44,8 @@ pub struct Thread {
     pub is_signalled: bool,
     /// The polls that have found nothing since the thread last made progress.
     pub futile: u32,
+    /// Whether it has read a new part of a file although it seemed idle, and has not waited since.
+    reads_between_polls: bool,
     pub pace: super::pace::Pace,
     /// The number of instructions in the loop in which it spins.
     pub(super) lap: Option<usize>,
@@ -111,6 +115,7 @@ impl Kernel {
             borrower: None,
             is_signalled: false,
             futile: 0,
+            reads_between_polls: false,
             pace: Default::default(),
             lap: None,
             pause: None,
@@ -190,7 +195,10 @@ impl Kernel {
             Some(0) if self.call.is_punctual => return Ok(()),
             Some(0) => return self.back_off(),
             Some(..BACKOFF_MAX) => {}
-            _ => self.thread().futile = 0,
+            _ => {
+                self.thread().futile = 0;
+                self.thread().reads_between_polls = false;
+            }
         }
         Err(Stop::Park)
     }
@@ -198,8 +206,16 @@ impl Kernel {
     /// Delays a call that has found nothing, if many have before.
     pub fn back_off(&mut self) -> Reply<()> {
         let time = if self.call.delayed_until.is_none() { self.next_backoff() } else { 0 };
+        let thread = self.thread();
+        thread.reads_between_polls &= thread.futile <= READER_FUTILE_MAX;
+        let time = if thread.reads_between_polls { 0 } else { time };
         self.note_late_timeout(time);
         self.delay(time)
+    }
+
+    /// Notes that the thread has read a new part of a file, after so many calls that found nothing.
+    pub(super) fn note_new_block(&mut self, futile: u32) {
+        self.thread().reads_between_polls |= futile > FUTILE_MAX;
     }
 
     pub(super) fn next_backoff(&mut self) -> i64 {
