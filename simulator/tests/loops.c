@@ -202,6 +202,13 @@ static long scan_by_pread_and_poll(void) {
     return count;
 }
 
+static long scan_by_block_and_poll(void) {
+    long block[200], count = 0;
+    for (int file = records(60000); read(file, block, sizeof block) == sizeof block;)
+        for (int record = 0; record < 200; record++, count++) poll(NULL, 0, 0);
+    return count;
+}
+
 static long look_up_records(void) {
     long record, count = 0;
     for (int file = records(100); count < 60000; count++)
@@ -386,6 +393,7 @@ int main(int count, char **arguments) {
     LOOP(double_by_cycles);
     LOOP(scan_by_read);
     LOOP(scan_by_pread_and_poll);
+    LOOP(scan_by_block_and_poll);
     LOOP(look_up_records);
     LOOP(scan_directory);
     LOOP(take_turns);

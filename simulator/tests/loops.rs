@@ -98,6 +98,9 @@ fn calls_that_make_progress_get_no_pauses() {
         assert!(run.calls > 50_000 && run.seconds < 0.1, "{name}: {run:?}");
     }
     assert_eq!(simulate(&program, "check_deadline").result, 2_000_000);
+    // Only the polls of the first block are delayed. With delays in each block, the loop would take two minutes.
+    let run = simulate(&program, "scan_by_block_and_poll");
+    assert!(run.result == 60_000 && run.seconds < 1.0, "{run:?}");
 }
 
 #[test]
