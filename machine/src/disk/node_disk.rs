@@ -66,6 +66,7 @@ struct Parts {
     /// Why the calls of `sync` and `syncfs` cannot be seen.
     blindness: OnceLock<String>,
     power_listener: OnceLock<PowerListener>,
+    keeps_all: AtomicBool,
 }
 
 enum Mount {
@@ -144,6 +145,7 @@ impl NodeDisk {
             unsynced: Mutex::default(),
             blindness: OnceLock::new(),
             power_listener: OnceLock::new(),
+            keeps_all: AtomicBool::new(false),
         });
         let supplied = Arc::clone(&parts);
         let supply = thread::Builder::new().name("power supply".to_owned()).spawn(move || {
@@ -274,6 +276,12 @@ impl NodeDisk {
     /// Makes everything durable.
     pub fn sync_all(&self) {
         self.parts.volume.sync_all();
+    }
+
+    /// Lets power failures keep all data. A sync before one is not enough, because the node writes until it is killed.
+    #[doc(hidden)]
+    pub fn keep_all(&self) {
+        self.parts.keeps_all.store(true, Relaxed);
     }
 
     /// Makes each sync take longer by this time.
@@ -464,6 +472,9 @@ impl Parts {
     fn remove_unsynced(&self, mount: &mut Option<Mount>, loss: Loss) -> io::Result<Unsynced> {
         // The kernel now writes what memory maps have changed, and forgets all files.
         mount.take().map_or(Ok(()), Mount::end)?;
+        if self.keeps_all.load(Relaxed) {
+            self.volume.sync_all();
+        }
         self.volume.age(Instant::now());
         self.volume.lose_power_on_record(loss)
     }

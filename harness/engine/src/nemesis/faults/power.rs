@@ -182,7 +182,7 @@ async fn die(
         return (time, ended);
     }
     if let Some(disk) = cluster.disk(node).filter(|_| cluster.is_dependency(node)) {
-        disk.sync_all();
+        disk.keep_all();
     }
     // The node dies instead of answering, so an error is expected.
     let failure = InnerFault::PowerFailure { loss, at_sync: None };
