@@ -240,6 +240,10 @@ impl<'a> CommandRunner<'a> {
                 () = sleep_until(clock.instant(wake).into()) => {}
                 () = told(stop) => {}
             }
+            if wake == 0 {
+                // A start blocks this task. At a high rate, the loop would never wait, and no fault or timer would have a turn.
+                tokio::task::yield_now().await;
+            }
         }
         heal();
         is_over.send_replace(true);
