@@ -68,7 +68,7 @@ pub(crate) fn command(test: &RunSpec, faults: &str, is_in_file: impl Fn(&str) ->
         ("time_limit", unless(test.pacing == Some(Pacing::Open), test.time_limit_ms)),
         ("end_after_faults", test.end_after_faults_ms.map(time).unwrap_or_default()),
         ("nemesis_interval", unless(test.pacing.is_some(), test.nemesis_interval_ms)),
-        ("nemesis_duration", test.nemesis_duration_ms.map(time).unwrap_or_default()),
+        ("nemesis_duration", test.nemesis_duration_ms.map(|ms| unless(test.pacing.is_some(), ms)).unwrap_or_default()),
         ("nemesis_intensity", test.nemesis_intensity.unwrap_or(1.0).to_string()),
         unless_usual("operation_timeout", times::operation_timeout(fail_over), test.operation_timeout_ms),
         unless_usual("recovery", times::recovery(fail_over), test.recovery_ms),

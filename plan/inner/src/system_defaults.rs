@@ -16,8 +16,7 @@ const NOT_IN_FILE: [&str; 2] = ["system", "out"];
 /// The defaults of a machine on which only commands run.
 const WITHOUT_SERVER: &str = "nodes = 1\nnemesis = 'kill,power'";
 /// The defaults of a server that speaks SQL. Several such nodes would not replicate without further settings.
-const WITH_SQL: &str =
-    "nodes = 1\nworkload = 'rows'\nnemesis = 'kill'\nnemesis_interval = '8s'\nnemesis_duration = '1s'";
+const WITH_SQL: &str = "nodes = 1\nworkload = 'rows'\nnemesis = 'kill'";
 const SQL_PROTOCOLS: [&str; 2] = ["postgres", "mysql"];
 const VARIANT: &str = "variant";
 /// The time between two faults for nodes of Maelstrom that state no fail-over, for which a fault could wait.
