@@ -189,6 +189,45 @@ fn a_replica_that_lags_misses_a_limit_and_has_lost_no_commit() {
     assert!(results["reason"].as_str().is_some_and(|it| it.contains("still had different data")), "{results}");
 }
 
+#[test]
+#[ignore = "needs the simulator and PostgreSQL"]
+fn a_replica_that_misses_bulk_updates_or_loses_its_table_differs() {
+    const IGNORE_UPDATES: &str = "
+        CREATE FUNCTION keep() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN old; END';
+        CREATE TRIGGER keep BEFORE UPDATE ON ww_lists FOR EACH ROW WHEN (old.id < 0) EXECUTE FUNCTION keep();
+        ALTER TABLE ww_lists ENABLE REPLICA TRIGGER keep";
+    for (damage, difference) in [(IGNORE_UPDATES, "filler rows"), ("DROP TABLE ww_lists", "no table ww_lists")] {
+        let psql = "'psql', '--host=n2', '--username=postgres', '-c', 'SET default_transaction_read_only = off'";
+        let action = format!("[actions]\ndamage = [{psql}, '-c', \"\"\"{damage}\"\"\"]");
+        let out = folder();
+        let system = changed("postgres", out.path(), |text| format!("{text}{action}"));
+        let faults = schedule(r#"{ nemesis = "action", nodes = ["n2"], start = "1s", duration = "10ms" }"#, out.path());
+        let load = "--variant logical-replica --features bulk-update --rate 20 --time-limit 4s --seed 1";
+        simulate(&format!("test {system} {faults} {load}"), out.path(), 3);
+        let results = results(&latest(out.path()));
+        assert!(results["reason"].as_str().is_some_and(|it| it.contains(difference)), "{results}");
+    }
+}
+
+#[test]
+#[ignore = "needs the simulator, PostgreSQL and BusyBox"]
+fn one_database_behind_a_proxy_keeps_its_promise_and_replicas_there_are_named_as_unread() {
+    const PROXY: &str = r#"
+        [roles.proxy]
+        command = ["busybox", "nc", "-ll", "-p", "5432", "-e", "busybox", "nc", "n1", "5432"]
+        clients = true"#;
+    for (options, said) in [
+        ("--variant repeatable-read --nemesis kill", "strong-snapshot-isolation"),
+        ("--variant standby --nemesis none --time-limit 3s", "not all replicas were compared"),
+    ] {
+        let out = folder();
+        let system = changed("postgres", out.path(), |text| format!("{text}{PROXY}"));
+        let load = "--features none --rate 20 --concurrency 2 --seed 1";
+        let output = simulate(&format!("test {system} {options} {load}"), out.path(), 0);
+        assert!(stdout(&output).contains(said), "{}", stdout(&output));
+    }
+}
+
 fn assert_replica_was_tested(out: &Path) {
     let results = results(&latest(out));
     assert!(count_of("read at a replica", &results) > 0);
@@ -207,7 +246,7 @@ fn mariadb_takes_a_password_and_has_a_replica() {
     let load = "--variant replica --features upsert,functional-index --nemesis none --time-limit 3s";
     let output = run(&format!("test {system} {load} {PATIENT}"), out.path());
     assert_exit(&output, 0);
-    assert!(stdout(&output).contains("the feature functional-index never worked"), "{}", stdout(&output));
+    assert!(stdout(&output).contains("the feature functional-index was not tested"), "{}", stdout(&output));
     assert_replica_was_tested(out.path());
 }
 

@@ -3,7 +3,7 @@
 use crate::{
     Database, Isolation, Server,
     catalog::{Entry, Index},
-    error::Error,
+    error::{Class, Error},
     session::Session,
     setup::PAD,
     step::FIRST_OTHER_ID,
@@ -154,8 +154,8 @@ async fn check_untouched_rows(session: &mut Session) -> Result<(), Error> {
     if !has_untouched_rows(&session.database, &reply) {
         let Untouched { count, sum_of_ids, .. } = Untouched::of(&session.database);
         let found = reply.first_value().unwrap_or("0");
-        let claim =
-            format!("has changed rows that no statement has touched: it finds {found} of {count} with their values");
+        // The node may be a pooler, so the claim does not say who has lost or changed the rows.
+        let claim = format!("returns {found} intact rows of the {count} that were inserted before the load");
         let expected = format!("The right answer is `({count}, {sum_of_ids})`.");
         session.accuse("Untouched Rows", Excuse::LostCommits, &claim, vec![told(&query, &reply), expected]);
     }
@@ -224,19 +224,29 @@ fn told(query: &str, reply: &Reply) -> String {
     format!("`{query}` returned `{reply}`.")
 }
 
-/// Returns each row of the clients, and sums of the filler rows.
+/// Returns each row of the clients, and sums of the filler rows with equal values.
 pub(crate) async fn dump(database: &Arc<Database>, server: &Server) -> Result<Dump, Error> {
     let mut session = database.open(server, LEVEL).await?;
-    begin(&mut session).await?;
+    let entries = match entries(&mut session).await {
+        Err(error) if error.class() == Some(Class::MissingTable) => vec!["no table ww_lists".to_owned()],
+        entries => entries?,
+    };
+    Ok(Dump { revision: None, content: entries.into() })
+}
+
+async fn entries(session: &mut Session) -> Result<Vec<String>, Error> {
+    let values = "code - id, n, list, LENGTH(pad), POSITION('y' IN pad), REPLACE(pad, 'x', '')";
+    let filler = format!("SELECT COUNT(*), SUM(id), {values} FROM ww_lists WHERE id < 0 GROUP BY {values}");
+    begin(session).await?;
     let mut entries = Vec::new();
     for (label, query) in [
         ("row", "SELECT id, code, n, list FROM ww_lists WHERE id >= 0"),
-        ("filler rows", "SELECT COUNT(*), SUM(id), SUM(ASCII(pad)) FROM ww_lists WHERE id < 0"),
-        ("untouched rows", &untouched_rows(&session)),
+        ("filler rows", &filler),
+        ("untouched rows", &untouched_rows(session)),
     ] {
         let rows = session.query(query).await?.rows.unwrap_or_default();
         entries.extend(rows.into_iter().map(|row| format!("{label} {}", Reply { rows: Some(vec![row]), count: None })));
     }
     session.query("COMMIT").await?;
-    Ok(Dump { revision: None, content: entries.into() })
+    Ok(entries)
 }

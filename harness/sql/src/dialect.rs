@@ -38,7 +38,7 @@ impl Dialect {
     }
 
     /// Returns the promise that the vendor documents for a level. With several nodes, a read may come from one that lags.
-    pub fn promise(self, level: Isolation, has_one_node: bool) -> &'static str {
+    pub fn promise(self, level: Isolation, has_one_server: bool) -> &'static str {
         let [fresh, lagging] = match (self, level) {
             (_, Serializable) => ["serializable"; 2],
             (Dialect::Postgres, RepeatableRead) => ["strong-snapshot-isolation", "snapshot-isolation"],
@@ -47,7 +47,7 @@ impl Dialect {
             (Dialect::Mysql, ReadUncommitted) => ["read-uncommitted"; 2],
             (_, ReadCommitted | ReadUncommitted) => ["fresh-monotonic-atomic-view", "read-committed"],
         };
-        if has_one_node { fresh } else { lagging }
+        if has_one_server { fresh } else { lagging }
     }
 }
 

@@ -88,8 +88,10 @@ impl Journal {
             let uses = self.uses.get(name.as_str()).copied().unwrap_or(0);
             add(&SituationKind::Feature(name).name(), summary, uses);
             if uses == 0 && self.start.is_some() {
-                let cause =
-                    self.errors.get(name.as_str()).map_or("no transaction or job with it has succeeded", |it| it);
+                let cause = self
+                    .errors
+                    .get(name.as_str())
+                    .map_or("no transaction or job with it succeeded during the load", |it| it);
                 audit.gaps.push(Gap::skipped(Topic::FailedFeature { feature: name.clone() }, &format!(": {cause}")));
             }
         }
@@ -115,7 +117,7 @@ mod tests {
     fn a_feature_that_never_ran_is_named_without_an_error() {
         let entries = Selection::new(Dialect::Postgres, &["merge".to_owned()]).0;
         let mut journal = Journal { start: Some(Instant::now()), ..Journal::default() };
-        assert!(journal.summed_up(&entries).gaps[0].sentence.contains("the feature merge never worked"));
+        assert!(journal.summed_up(&entries).gaps[0].sentence.contains("the feature merge was not tested"));
         journal.count(&entries);
         assert!(journal.summed_up(&entries).gaps.is_empty());
     }

@@ -110,7 +110,7 @@ impl<'a> Worker<'a> {
         let mut journal = self.database.journal();
         match result {
             Ok(()) => journal.count(&[entry]),
-            Err(error) => _ = journal.errors.insert(&entry.name, error.to_string()),
+            Err(error) => _ = journal.errors.insert(&entry.name, format!("each try during the load failed ({error})")),
         }
     }
 }

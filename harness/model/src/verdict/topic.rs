@@ -121,7 +121,7 @@ impl fmt::Display for Topic {
                 &format!("a run has only one of the test templates {}; --variant chooses it", templates.join(", "))
             }
             Topic::HealthAfterDamage => "a service stayed unhealthy, which damage that was not undone may explain",
-            Topic::FailedFeature { feature } => &format!("the feature {feature} never worked"),
+            Topic::FailedFeature { feature } => &format!("the feature {feature} was not tested"),
             Topic::InternalError => "the server reported an internal error, which proves no damage",
             Topic::ExcusedDamage => "damage to the table does not count, because a fault may explain it",
             Topic::LastAudit => "the table and its indexes were not audited after the faults",

@@ -43,7 +43,7 @@ impl Description {
         profile.conventions.has_client_programs = false;
         if test.has_clients() {
             settings.shape(&mut profile.conventions, &test.features);
-            profile.promise = Some(settings.dialect.promise(settings.isolation, test.nodes == 1));
+            profile.promise = Some(settings.dialect.promise(settings.isolation, has_one_server(test)));
             profile.features = settings.features();
         }
         profile
@@ -62,4 +62,10 @@ impl Description {
         }
         Ok(())
     }
+}
+
+/// Returns whether one server answers all reads. Of two nodes, the other one may be a pooler or an application.
+fn has_one_server(test: &RunSpec) -> bool {
+    let is_unused = |node: &String| test.role_of(node).is_some_and(|role| !role.has_clients);
+    test.nodes == 1 || test.nodes == 2 && test.node_names().iter().any(is_unused)
 }

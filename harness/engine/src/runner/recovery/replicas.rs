@@ -47,6 +47,15 @@ pub(super) fn nodes_with_copy(cluster: &Cluster) -> Vec<&str> {
     cluster.nodes().iter().map(String::as_str).filter(|node| inspector.dump(cluster.spec(node)).is_some()).collect()
 }
 
+/// Returns a gap if a database may have replicas that Whitewater cannot read, such as those behind a pooler.
+pub(super) fn unread_servers(cluster: &Cluster) -> Option<Gap> {
+    let (test, read) = (cluster.test(), nodes_with_copy(cluster));
+    let is_unused = |node: &&str| test.role_of(node).is_some_and(|role| !role.has_clients) && !read.contains(node);
+    let unread = Vec::from_iter(cluster.nodes().iter().map(String::as_str).filter(is_unused));
+    let detail = format!(": clients do not use {}, so any copies there need a `digest`", unread.join(", "));
+    (unread.len() > 1).then(|| Gap::skipped(Topic::SomeReplicas, &detail))
+}
+
 pub(super) async fn dump(cluster: &Cluster, node: &str) -> io::Result<Dump> {
     let dump = cluster.system().capabilities().inspector.dump(cluster.spec(node));
     within(cluster.start_limit(), dump.ok_or(io::ErrorKind::Unsupported)?).await
