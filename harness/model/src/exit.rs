@@ -58,7 +58,7 @@ impl Exit {
             Exit::Nothing => "the test proved nothing: for example, no operation succeeded, or no fault had an effect",
             Exit::Interrupted => "the test was interrupted",
             Exit::BadInput => "an option or a file is wrong",
-            Exit::Trouble => "Whitewater or the machine failed; this says nothing about the system",
+            Exit::Trouble => "nothing was judged: the nodes did not get ready, or Whitewater or the machine failed",
         }
     }
 

@@ -49,5 +49,5 @@ fn no_error_is_expected_without_a_fault_and_errors_alone_prove_nothing() {
     let system = suite("echo Refused; exit 1").replace("c/serial_driver_a", "7000", "7001");
     system.simulate(OPTIONS, 1);
     let system = system.replace("faults.toml", "start = '1s'", "start = 0");
-    assert_has(&system.simulate(OPTIONS, 4), &["had only expected errors"]);
+    assert_has(&system.simulate(OPTIONS, 4), &["an expected error or a skipped test is no success"]);
 }

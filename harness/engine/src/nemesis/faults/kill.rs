@@ -71,13 +71,14 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     };
     // That failure comes as soon as the node is dead, and removes what only a kill would leave.
     let unpowered = Vec::from_iter(nodes.iter().filter(|node| cluster.disk(node).is_some_and(NodeDisk::is_power_due)));
-    notes.extend(unpowered.iter().map(|node| format!("{node} lost its power, too, so its kill does not count")));
     let kills = join_all(nodes.iter().map(|node| kill(node))).await;
     let killed = weigh(fault, kills, &mut notes);
     let is_down = |node: &&String| process.is_some() || cluster.state(node) == ProcessState::Dead;
     fault.nodes_down = nodes.iter().filter(is_down).cloned().collect();
     fault.evidence.effect = if killed > unpowered.len() as u64 { Effect::Installed } else { Effect::Indeterminate };
-    fault.evidence.note = format!("{killed} of {} processes killed by SIGKILL", nodes.len());
+    // The summary of a run shows the first part of the note as the reason for a missing effect.
+    let void = unpowered.iter().map(|node| format!("{node} lost its power, too, so its kill does not count; "));
+    fault.evidence.note = format!("{}{killed} of {} processes killed by SIGKILL", String::from_iter(void), nodes.len());
     context.keep_in_force(planned, fault).await;
 
     bring_all_back(context, &nodes, fault, &mut notes).await;

@@ -63,7 +63,7 @@ impl Suites {
         }
         let is_decisive = !self.commands.iter().any(|(name, has_passed)| *has_passed && runs_under_faults(name));
         for name in never_passed(&self.commands) {
-            let sentence = format!("{name} had only expected errors or skipped tests");
+            let sentence = format!("{name} never passed; an expected error or a skipped test is no success");
             gaps.push(Gap::remark(GapKind::Operations, sentence, is_decisive));
         }
         let tests = never_passed(&self.tests);
