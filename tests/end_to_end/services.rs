@@ -159,6 +159,14 @@ fn doctor_restarts_each_role_of_a_system_without_a_workload() {
 
 #[test]
 #[ignore = "needs a sandbox"]
+fn doctor_names_a_service_that_its_supervisor_keeps_restarting() {
+    let system = stack(&[("web", "echo no database; exit 1", "supervised = true\nstart_limit = '5s'")]);
+    let said = system.run("doctor --system system.toml", 254);
+    assert!(said.contains("no database") && !said.contains("the nodes were ready"), "{said}");
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
 fn a_service_that_fails_some_seconds_after_its_restart_is_noticed() {
     let ready = "ready = ['test', '!', '-e', '{data}/sick']";
     let late = stack(&[("web", &format!("[ -e again ] && sleep 8 && : > sick; {IDLE}"), ready)]);

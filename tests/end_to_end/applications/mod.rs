@@ -178,6 +178,24 @@ fn a_dependency_keeps_its_files_and_a_worker_is_left_waiting() {
 
 #[test]
 #[ignore = "needs a sandbox and Python"]
+fn a_dependency_keeps_what_it_writes_while_its_power_fails() {
+    let add = "trap '' PIPE; connect; while ask ADD; do echo $REPLY > $WHITEWATER_NOTES/count; sleep 0.005; done";
+    let check = "connect; ask COUNT ADD; [ $REPLY -ge $(cat $WHITEWATER_NOTES/count) ]";
+    application("", &[("singleton_driver_a", add), ("eventually_a", check)], "").faults(&[POWER]).simulate(OPTIONS, 0);
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn faults_begin_although_commands_are_due_faster_than_they_can_start() {
+    let server = "node = { command = ['sleep', '999'], ready = 'running' }\ntest.nodes = 1";
+    let options = "--schedule faults.toml --time-limit 2m --end-after-faults 1s --rate 100000";
+    let system = machine(server, &[("parallel_driver_a", "true")]);
+    let system = system.faults(&["nemesis = 'kill', nodes = ['n1'], start = '1s', duration = '200ms'"]);
+    system.test(options, 0);
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
 fn a_role_limits_upgrades_and_is_cut_off_from_its_dependency() {
     let system = with_worker(TWO_STEPS).replace("system.toml", "supervised", "count = 2, supervised");
     system.simulate("--nemesis partition --role worker --time-limit 9s --rate 5", 0);

@@ -84,6 +84,7 @@ fn a_job_is_delivered_until_it_is_acknowledged() {
 }
 
 #[test]
+#[ignore = "needs a sandbox"]
 fn a_system_is_not_asked_for_an_operation_that_its_file_does_not_list() {
     let store = SmallSystem::new("").file(
         "system.toml",

@@ -333,6 +333,22 @@ fn each_report_of_a_crash_that_is_no_violation_is_a_warning_with_a_run() {
 }
 
 #[test]
+fn each_different_internal_error_keeps_its_run() {
+    use crate::verdict::{Evidence, Gap, Topic};
+    let search = tempfile::tempdir().unwrap();
+    let (run, mut state) = (search.path().join("trial"), State::new("postgres".to_owned(), 1));
+    fs::create_dir(&run).unwrap();
+    for error in ["no relation 16401", "no relation 16502", "a tuple was updated"] {
+        fs::write(run.join("error"), error).unwrap();
+        let evidence = Evidence { gaps: vec![Gap::skipped(Topic::InternalError, error)], ..Evidence::default() };
+        state.note_reports(&evidence, &run, search.path()).unwrap();
+        fs::remove_file(run.join("error")).unwrap();
+    }
+    let kept = |number| fs::read_to_string(search.path().join(format!("warnings/{number}/run/error"))).ok();
+    assert_eq!([1, 2, 3].map(kept), [Some("no relation 16401".into()), Some("a tuple was updated".into()), None]);
+}
+
+#[test]
 fn a_search_is_the_same_as_its_copy_only() {
     let [one, other] = [(); 2].map(|()| Stored::of("", &[Made::default()]));
     assert!(one.state().is_same(&one.state()) && !one.state().is_same(&other.state()));
