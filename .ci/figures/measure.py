@@ -3,7 +3,6 @@
 import argparse
 import json
 import re
-import resource
 import shutil
 import signal
 import subprocess
@@ -12,6 +11,8 @@ import tomllib
 from fnmatch import fnmatch
 from pathlib import Path
 from typing import Any
+
+import pgbench
 
 Entry = dict[str, Any]
 
@@ -64,9 +65,14 @@ def wait_for_symptom(search: subprocess.Popen[bytes], folder: Path, entry: Entry
         time.sleep(0.5)
 
 
-def children_cpu_s() -> float:
-    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
-    return usage.ru_utime + usage.ru_stime
+def of_search(search: Path) -> Entry:
+    state = json.loads((search / "search.json").read_bytes())
+    return {"trials": state["trials"], "undecided": state["account"]["undecided"], "symptoms": symptoms(search)}
+
+
+def of_test(run: Path) -> Entry:
+    violations = json.loads((run / "results.json").read_bytes())["checkers"]["transactions"].get("violations", [])
+    return {"transactions": pgbench.transactions_of(run), "anomalies": sorted({it["property"] for it in violations})}
 
 
 def measure(program: Path, entry: Entry, seed: int, folder: Path) -> Entry:
@@ -77,7 +83,7 @@ def measure(program: Path, entry: Entry, seed: int, folder: Path) -> Entry:
     folder.mkdir(parents=True)
 
     result: Entry = {}
-    cpu_s = children_cpu_s()
+    start = pgbench.machine_cpu_s()
     with (folder / "output.txt").open("w") as output:
         process = subprocess.Popen([program, *words], cwd=PROJECT, stdout=output, stderr=output)
         if "symptom" in entry:
@@ -85,12 +91,14 @@ def measure(program: Path, entry: Entry, seed: int, folder: Path) -> Entry:
         result["exit_code"] = process.wait()
     if process.returncode in (254, 255):
         raise SystemExit(f"nothing was measured; see {folder}/output.txt")
-    result["cpu_s"] = round(children_cpu_s() - cpu_s, 1)
+    result["cpu_s"] = round(pgbench.machine_cpu_s() - start, 1)
     if words[0] == "search":
-        state = json.loads((folder / "search/search.json").read_bytes())
-        result["trials"] = state["trials"]
-        result["undecided"] = state["account"]["undecided"]
-        result["symptoms"] = symptoms(folder / "search")
+        result |= of_search(folder / "search")
+    if words[0] == "test":
+        result |= of_test(folder / "latest")
+    if "pgbench" in entry:
+        rate = pgbench.repeat(folder / "latest", Path(installed(entry["pgbench"], folder.parent)))
+        result["share_of_pgbench"] = result["transactions"] / result["cpu_s"] / rate
     return result
 
 
