@@ -178,5 +178,8 @@ fn a_branch_that_fails_by_itself_makes_no_lost_write_the_cause() {
     let system = failing_in_branches(driver, "test -s ledger").faults(&[power]);
     system.simulate("--schedule faults.toml --time-limit 1s", 1);
     let said = system.run("explain latest --budget 1h", 0);
-    assert!(said.contains(DIFFERS) && said.contains("[LOST, the cause] write of 2 bytes at 0 to ledger"), "{said}");
+    assert!(
+        said.contains(DIFFERS) && said.contains("[LOST, the cause] write of 2 bytes at offset 0 to ledger"),
+        "{said}"
+    );
 }

@@ -157,7 +157,7 @@ fn a_finding_is_shrunk_exactly_and_a_repaired_program_gets_other_seeds() {
     assert!(history("again/latest") == history(shrunk));
     let said = system.replace("server.py", "lambda log: None", "").run("replay latest", 0);
     assert!(said.contains("NOT EXACT: the runs first differ") && said.contains("/server.py"), "{said}");
-    assert!(said.contains("10 other seeds, it did not come back"), "{said}");
+    assert!(said.contains("10 other seeds, the failure did not come back"), "{said}");
 }
 
 #[test]

@@ -47,7 +47,7 @@ fn replays_find_the_lost_file_that_a_check_needs() {
     let recorded = system.run("explain latest --budget 0", 0);
     assert_has(
         &recorded,
-        &["it said the ledger is empty", "2 bytes of ledger", "[lost] write of 2 bytes at 0 to after"],
+        &["output the ledger is empty", "2 bytes of ledger", "[lost] write of 2 bytes at offset 0 to after"],
     );
     assert!(!recorded.contains("the cause"), "{recorded}");
 
@@ -56,11 +56,11 @@ fn replays_find_the_lost_file_that_a_check_needs() {
     let cause = &explained(&system)["crash"]["replays"]["cause"];
     assert_eq!(cause.as_array().map(Vec::len), Some(1), "{cause}");
     let again = system.run("explain latest", 0);
-    assert_has(&again, &["[LOST, the cause] write of 2 bytes at 0 to ledger", "[acknowledged] serial_driver_a"]);
+    assert_has(&again, &["[LOST, the cause] write of 2 bytes at offset 0 to ledger", "[acknowledged] serial_driver_a"]);
     assert!(!again.contains("replaying"), "{again}");
     let page = fs::read_to_string(latest(&system.folder().join("runs")).join("report.html")).expect("a report");
-    assert_has(&page, &["n1 lost the write of 2 bytes at 0 to ledger", r#"<g class="lost cause">"#]);
-    assert_has(&page, &[r#"<td class="fact">n1: [LOST, the cause] write of 2 bytes at 0 to ledger"#]);
+    assert_has(&page, &["n1 lost the write of 2 bytes at offset 0 to ledger", r#"<g class="lost cause">"#]);
+    assert_has(&page, &[r#"<td class="fact">n1: [LOST, the cause] write of 2 bytes at offset 0 to ledger"#]);
     assert_has(&recorded, &["The failure names no ID"]);
 }
 
@@ -73,7 +73,7 @@ fn the_id_of_a_failure_is_followed_through_files_to_the_loss_of_its_own_write() 
     let said = Vec::from_iter(said.split_whitespace()).join(" ");
     assert_has(
         &said,
-        &["What happened to `job-1`", "n1 wrote it to ledger", "n1 lost the write of 6 bytes at 0 to ledger"],
+        &["What happened to `job-1`", "n1 wrote it to ledger", "n1 lost the write of 6 bytes at offset 0 to ledger"],
     );
     assert!(!said.contains("wrote it to after") && !said.contains("similar case"), "{said}");
 }
@@ -134,7 +134,7 @@ fn a_short_write_is_shown_in_a_real_run_and_before_a_fault_that_hit_nothing() {
     let system = system.faults(&[&fault("log", "0s"), &fault("other", "2500ms")]);
     system.test("--schedule faults.toml --time-limit 5s", 1);
     let said = system.run("explain latest", 0);
-    assert_has(&said, &["the file operations of n1", "write of 65,536 bytes at 0 to log: cut short"]);
+    assert_has(&said, &["the file operations of n1", "write of 65,536 bytes at offset 0 to log: cut short"]);
 }
 
 #[test]
@@ -177,6 +177,6 @@ fn a_kill_between_two_steps_is_shown_with_the_line_of_the_first() {
     assert!(compiled.expect("a C compiler").success());
     system.test("--deterministic --schedule faults.toml --time-limit 3s", 1);
     let said = system.run("explain latest", 0);
-    assert_has(&said, &["it said", "before saving", "after starting after the files differ"]);
+    assert_has(&said, &["output", "before saving", "after starting after the files differ"]);
     assert_has(&said, &["rename of new to one", "steps.c:6 in save", "steps.c:13 in main"]);
 }

@@ -150,7 +150,7 @@ fn violation(violation: &ExplainedViolation, labels: &NodeLabels) -> Vec<String>
         None => row("violated", &format!("{}{time}{key}", violation.property), 1),
     };
     lines.extend(row("", &labels.apply(&violation.summary), 5));
-    let said = violation.said.iter().zip(["it said"].into_iter().chain(std::iter::repeat("")));
+    let said = violation.said.iter().zip(["output"].into_iter().chain(std::iter::repeat("")));
     lines.extend(said.flat_map(|(line, name)| row(name, line, 3)).take(SAID_MAX));
     match (&violation.outage, &violation.node) {
         (Some(it), _) => lines.extend(outage(it, 4)),

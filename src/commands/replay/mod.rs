@@ -165,9 +165,9 @@ fn try_other_seeds(series: &mut Series, mut proposal: Proposal, before: &Expecte
         })?;
     }
     print(&match is_back {
-        true => format!("with the same faults and the seed {}, it came back", proposal.test.seed),
+        true => format!("with the same faults and the seed {}, the failure came back", proposal.test.seed),
         false if is_failure(worst) => format!("with the same faults and {tried} other seeds, a run {OTHER_FAILURE}"),
-        false => format!("with the same faults and {tried} other seeds, it did not come back either"),
+        false => format!("with the same faults and {tried} other seeds, the failure did not come back"),
     });
     Ok(worst)
 }

@@ -111,9 +111,10 @@ fn message(event: &WitnessEvent) -> Step {
     promise(event.time, &format!("{} {}", event.node, event.text))
 }
 
-/// Returns a text such as `write of 4,096 bytes at 8,192 to test.db`.
+/// Returns a text such as `write of 4,096 bytes at offset 8,192 to test.db`.
 pub(super) fn describe(FileOperation { call, path, result, .. }: &FileOperation) -> String {
-    let range = |offset: &u64, length: &u64| format!("{} at {}", plural(*length, "byte", "bytes"), count(*offset));
+    let range =
+        |offset: &u64, length: &u64| format!("{} at offset {}", plural(*length, "byte", "bytes"), count(*offset));
     let call = match call {
         RecordedCall::Write { offset, length } => format!("write of {} to {path}", range(offset, length)),
         RecordedCall::Truncate { length } => format!("truncate of {path} to {}", plural(*length, "byte", "bytes")),
