@@ -51,6 +51,8 @@ impl Reader {
         arguments.extend(options.split_whitespace());
 
         let mut command = whitewater();
+        // With this variable, the program would print its commands with `cargo run`, unlike the installed one of a reader.
+        command.env_remove("CARGO");
         command.args(arguments).envs(self.variables.clone()).current_dir(&self.here);
         let output = command.output().expect("the program starts");
         let said = stderr(&output) + &stdout(&output);
