@@ -65,7 +65,7 @@ def repeat(run: Path, programs: Path) -> float:
         environment = {"PGDATA": f"{folder}/db", "PGHOST": "127.0.0.1", "PGPORT": str(port), "PGUSER": "postgres"}
 
         def call(program: str, *arguments: Any) -> str:
-            command = [programs / program, *map(str, arguments)]
+            command = [str(programs / program), *map(str, arguments)]
             return subprocess.check_output(command, env=environment, user=user, cwd=folder, text=True)
 
         for number, script in enumerate(scripts):
