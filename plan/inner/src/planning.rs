@@ -65,7 +65,10 @@ pub(crate) fn validated(
         .with(|base| Test { election_timeout_ms_max: election_max.as_millis() as u64, ..base });
     let profile = system.profile(&draft);
     let fail_over = (!profile.has_fixed_times).then_some(profile.fail_over);
-    let times = Times::of(&settings, fail_over, !profile.features.is_empty() && settings.commands.is_none());
+    let times = Times::of(&settings, fail_over);
+    let has_features = !profile.features.is_empty() && settings.commands.is_none();
+    let (times, duration) =
+        if has_features { times.with_short_faults(&settings) } else { (times, settings.nemesis_duration) };
     let bugs = registry::bugs().find_all("bug", &settings.bug.expect(BUILT_IN))?;
     if let Some(bug) = bugs.first().filter(|_| !profile.has_seeded_bugs) {
         return Err(format!("--bug {bug}: only the system raft has bugs that can be switched on"));
@@ -89,7 +92,7 @@ pub(crate) fn validated(
         ));
     }
     let names = registry::nemeses().find_all("nemesis", &names)?;
-    let duration = times.nemesis_duration.map(|duration| ms("--nemesis-duration", Some(duration))).transpose()?;
+    let duration = duration.map(|duration| ms("--nemesis-duration", Some(duration))).transpose()?;
     let upgrade_to = binaries("--upgrade-to", system, &settings.upgrade_to.expect(BUILT_IN))?;
     if let Some(network) = settings.network.filter(|_| !profile.has_addresses) {
         let nodes = profile.nodes_noun;

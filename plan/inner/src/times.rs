@@ -8,9 +8,8 @@ use whitewater_model::test::Pacing;
 /// The defaults for the own store. No other system gets less.
 pub const TIME_LIMIT: Duration = Duration::from_secs(20);
 pub(crate) const NEMESIS_INTERVAL: Duration = Duration::from_millis(1500);
-/// The bugs of a system's features need a long load between the outages.
-const INTERVAL_WITH_FEATURES: Duration = Duration::from_secs(8);
-const DURATION_WITH_FEATURES: Duration = Duration::from_secs(1);
+const RARE_INTERVAL: Duration = Duration::from_secs(8);
+const SHORT_DURATION: Duration = Duration::from_secs(1);
 const OPERATION_TIMEOUT: Duration = Duration::from_secs(1);
 const RECOVERY: Duration = Duration::from_secs(10);
 /// The number of intervals that should fit into a time limit that the user has chosen.
@@ -21,7 +20,6 @@ const INTERVALS_MIN: u32 = 4;
 pub struct Times {
     pub time_limit: Span,
     pub nemesis_interval: Span,
-    pub nemesis_duration: Option<Span>,
     pub operation_timeout: Span,
     pub recovery: Span,
     pub pacing: Option<Pacing>,
@@ -29,28 +27,31 @@ pub struct Times {
 
 impl Times {
     /// Completes the times in the settings. `fail_over` is `None` for the own store, whose seeds keep their schedules.
-    pub fn of(settings: &TestOptions, fail_over: Option<Duration>, has_features: bool) -> Times {
-        let is_single = settings.nodes == Some(1);
-        // With features, waiting for a fail-over at each of several nodes would leave too little time for the load.
+    pub fn of(settings: &TestOptions, fail_over: Option<Duration>) -> Times {
         let is_paced = fail_over.is_some()
-            && (is_single || !has_features)
             && settings.nemesis_interval.is_none()
             && settings.nemesis_duration.is_none()
             && settings.nemesis.iter().flatten().any(|name| name != crate::registry::NONE);
         // A single node has no fail-over, and the faults wait for its restarts anyway.
-        let mut interval = fail_over.filter(|_| is_paced && !is_single).unwrap_or_default() / 2;
+        let mut interval = fail_over.filter(|_| is_paced && settings.nodes != Some(1)).unwrap_or_default() / 2;
         if let Some(Span(limit)) = settings.time_limit {
             interval = interval.min(limit / INTERVALS_MIN);
         }
-        let interval = if has_features { INTERVAL_WITH_FEATURES } else { interval.max(NEMESIS_INTERVAL) };
         Times {
             time_limit: settings.time_limit.unwrap_or(Span(TIME_LIMIT)),
-            nemesis_interval: settings.nemesis_interval.unwrap_or(Span(interval)),
-            nemesis_duration: settings.nemesis_duration.or(has_features.then_some(Span(DURATION_WITH_FEATURES))),
+            nemesis_interval: settings.nemesis_interval.unwrap_or(Span(interval.max(NEMESIS_INTERVAL))),
             operation_timeout: settings.operation_timeout.unwrap_or(Span(operation_timeout(fail_over))),
             recovery: settings.recovery.unwrap_or(Span(recovery(fail_over))),
             pacing: is_paced.then_some(if settings.time_limit.is_some() { Pacing::Limited } else { Pacing::Open }),
         }
+    }
+
+    /// Makes the faults rare and short, because the bugs of a system's features need a long load. Also returns their duration.
+    pub(crate) fn with_short_faults(self, settings: &TestOptions) -> (Times, Option<Span>) {
+        let nemesis_interval = settings.nemesis_interval.unwrap_or(Span(RARE_INTERVAL));
+        // With several nodes, paced faults would wait for a fail-over at each one.
+        let pacing = self.pacing.filter(|_| settings.nodes == Some(1));
+        (Times { nemesis_interval, pacing, ..self }, settings.nemesis_duration.or(Some(Span(SHORT_DURATION))))
     }
 }
 
@@ -69,23 +70,21 @@ mod tests {
     use super::*;
     use crate::config;
 
-    fn settings(words: &str) -> TestOptions {
-        TestOptions::parse(words).expect("options").or(&config::completed([]).expect("settings"))
+    fn times(words: &str, fail_over: Option<u64>) -> (String, Option<Pacing>) {
+        let settings = TestOptions::parse(words).expect("options").or(&config::completed([]).expect("settings"));
+        let times = Times::of(&settings, fail_over.map(Duration::from_secs));
+        let Times { time_limit, nemesis_interval, operation_timeout, recovery, pacing } = times;
+        (format!("{time_limit} {nemesis_interval} {operation_timeout} {recovery}"), pacing)
     }
 
     #[test]
-    fn the_short_faults_of_a_system_with_features_wait_for_a_single_server() {
+    fn short_faults_wait_only_for_a_single_server() {
         for (words, pacing) in [("--nodes 1", Some(Pacing::Open)), ("--nodes 2", None)] {
-            let times = Times::of(&settings(words), Some(Duration::from_secs(10)), true);
-            assert_eq!((times.nemesis_interval.0, times.pacing), (INTERVAL_WITH_FEATURES, pacing));
-            assert_eq!(times.nemesis_duration, Some(Span(DURATION_WITH_FEATURES)));
+            let settings = TestOptions::parse(words).expect("options").or(&config::completed([]).expect("settings"));
+            let (times, duration) = Times::of(&settings, Some(Duration::from_secs(10))).with_short_faults(&settings);
+            assert_eq!((times.nemesis_interval.0, times.pacing), (RARE_INTERVAL, pacing));
+            assert_eq!(duration, Some(Span(SHORT_DURATION)));
         }
-    }
-
-    fn times(words: &str, fail_over: Option<u64>) -> (String, Option<Pacing>) {
-        let times = Times::of(&settings(words), fail_over.map(Duration::from_secs), false);
-        let Times { time_limit, nemesis_interval, operation_timeout, recovery, pacing, .. } = times;
-        (format!("{time_limit} {nemesis_interval} {operation_timeout} {recovery}"), pacing)
     }
 
     #[test]
