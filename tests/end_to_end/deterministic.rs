@@ -162,6 +162,19 @@ fn a_finding_is_shrunk_exactly_and_a_repaired_program_gets_other_seeds() {
 
 #[test]
 #[ignore = "needs a sandbox and Python"]
+fn a_repair_passes_without_a_fault_that_had_no_effect_in_the_failed_run() {
+    let kill_of_dead_node = "nemesis = 'kill', target = 'all', start = '1030ms', duration = '30ms'";
+    let system = SmallSystem::new("serve(on_disk(lambda log: None))").faults(&[POWER, kill_of_dead_node]);
+    system.test(UNDER_POWER, 1);
+    let system = system.replace("server.py", "lambda log: None", "");
+    let said = system.run("replay latest", 0);
+    assert!(said.contains("the same faults now pass") && said.contains("no fault of nemesis kill"), "{said}");
+    system.test(UNDER_POWER, 4);
+    system.run("replay latest", 4);
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
 fn a_call_that_the_simulator_lacks_accuses_no_node() {
     let system = SmallSystem::new("import ctypes\nctypes.CDLL(None).mq_unlink(b'/a')\nserve(on_disk())");
     assert!(system.test("--deterministic --nemesis kill", 255).contains("made the call mq_unlink"));

@@ -184,6 +184,7 @@ pub(crate) fn validated(
         branch_seed: None,
         has_one_cpu: false,
         features: Vec::new(),
+        idle_nemeses: Vec::new(),
         branching: None,
     };
     let profile = system.profile(&test);

@@ -152,23 +152,30 @@ fn compare(replay: &RunDir, earlier: &Record, recorded: &Recorded) -> Result<boo
     Ok(compared.is_ok())
 }
 
-/// Runs the same faults with other seeds, until the recorded verdict comes back. Returns the worst exit code.
+/// Runs the same faults with other seeds, until the recorded verdict comes back. Returns the worst exit code. A
+/// fault can miss by chance, so one seed that passes makes up for those that prove nothing.
 fn try_other_seeds(series: &mut Series, mut proposal: Proposal, before: &Expected) -> Result<Exit, Failure> {
     eprintln!("a change also shifts the timing, so trying {OTHER_SEEDS} other seeds; Ctrl-C stops that");
-    let (mut worst, mut is_back, mut tried) = (Exit::Valid, false, 0);
+    let (mut exits, mut is_back, mut tried) = (Vec::new(), false, 0);
     while !is_back && tried < OTHER_SEEDS && !series.is_interrupted() {
         (proposal.test.seed, tried) = (proposal.test.seed.wrapping_add(1), tried + 1);
         series.run_all(vec![proposal.clone()], &mut |outcome| {
-            (worst, is_back) = (worst.max(outcome.exit), before.is_shown_by(outcome, outcome.judged()?));
+            exits.push(outcome.exit);
+            is_back = before.is_shown_by(outcome, outcome.judged()?);
             remember_violation(outcome.exit);
             Ok::<_, Failure>(())
         })?;
     }
+    let vain = exits.extract_if(.., |exit| *exit == Exit::Nothing).count();
+    let worst = exits.into_iter().max().unwrap_or(if vain > 0 { Exit::Nothing } else { Exit::Valid });
     print(&match is_back {
         true => format!("with the same faults and the seed {}, the failure came back", proposal.test.seed),
         false if is_failure(worst) => format!("with the same faults and {tried} other seeds, a run {OTHER_FAILURE}"),
         false => format!("with the same faults and {tried} other seeds, the failure did not come back"),
     });
+    if vain > 0 && !is_back {
+        print(&format!("{vain} of these runs proved nothing"));
+    }
     Ok(worst)
 }
 
@@ -194,6 +201,9 @@ fn recorded(options: &ReplayOptions) -> Result<(RunSpec, Vec<PlannedFault>, Reco
     }
     let targets = Targets::from(options.targets);
     let (mut test, plan) = recorded.again(targets)?;
+    if let Some(failed) = recorded.results().ok().filter(|results| is_failure(Exit::of(results))) {
+        test.idle_nemeses = idle_nemeses(&test, failed);
+    }
     test.reproduce = format!("{} replay {}", whitewater_plan::start_command(), quote(&recorded.folder));
     test.reproduce.extend(options.system.as_ref().map(|file| format!(" --system {}", quote(file))));
     if options.packed {
@@ -207,6 +217,11 @@ fn recorded(options: &ReplayOptions) -> Result<(RunSpec, Vec<PlannedFault>, Reco
         test.reproduce.push_str(&format!(" --file-system {}", file_system.name()));
     }
     Ok((test, plan, recorded))
+}
+
+fn idle_nemeses(test: &Test, results: &Results) -> Vec<String> {
+    let felt = Vec::from_iter(results.faults.iter().filter(|fault| fault.evidence.effect == Effect::Installed));
+    test.nemesis.iter().filter(|name| felt.iter().all(|fault| fault.nemesis != **name)).cloned().collect()
 }
 
 /// The verdict that a replay should repeat.

@@ -345,6 +345,7 @@ impl Simulated {
         let mut results = Results { reproduce: self.test.reproduce.clone(), ..self.read(self.run.results())? };
         let mut evidence: Evidence = self.read(self.run.evidence())?;
         lack::add(&self.fingerprint(), &mut evidence);
+        evidence.gaps.iter_mut().for_each(|gap| gap.allow_idle(&self.test.idle_nemeses));
         evidence.conclude(&mut results);
         results.warnings.extend(self.warnings(Exit::of(&results)));
         save_json(&self.run.evidence(), &evidence)?;

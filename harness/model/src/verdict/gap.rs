@@ -62,6 +62,20 @@ impl Gap {
         Gap { weight: Weight::ProvesNothing, ..Gap::skipped(topic, &format!(": {reason}")) }
     }
 
+    /// Returns the sentence for a nemesis without any effect.
+    #[doc(hidden)]
+    pub fn no_effect_of(nemesis: &str) -> String {
+        format!("no fault of nemesis {nemesis} took effect")
+    }
+
+    /// Makes this gap a remark if it only says that one of these nemeses had no effect.
+    #[doc(hidden)]
+    pub fn allow_idle(&mut self, nemeses: &[String]) {
+        if nemeses.iter().any(|nemesis| self.sentence == Gap::no_effect_of(nemesis)) {
+            self.weight = self.weight.min(Weight::Remark);
+        }
+    }
+
     /// Returns whether other trials of a search can make up for this gap, so that its own trial still counts.
     pub(super) fn is_closed_by_other_trials(&self) -> bool {
         matches!(self.kind, GapKind::Faults | GapKind::Skipped { topic: Topic::NotJudged { .. } })

@@ -121,6 +121,7 @@ pub(crate) fn of_faults(facts: &Facts, record: &Record, coverage: &[Situation], 
         // Many such nodes need no messages to each other, or only a few of their links.
         false => untested.into_iter().map(remark).collect(),
     };
+    gaps.iter_mut().for_each(|gap| gap.allow_idle(&test.idle_nemeses));
     gaps.extend(nemesis::gaps(&record.faults, &record.nodes).map(remark));
     if has_fail_overs && is_undisturbed {
         let missing = fail_over::missing(test, record, coverage, facts.leaders.as_ref(), facts.are_scheduled);

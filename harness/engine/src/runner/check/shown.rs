@@ -6,6 +6,7 @@ use crate::{
     history::{Effect, Fault, Operation, Outcome},
     runner::workload::actors::kind_of,
     test::Test,
+    verdict::Gap,
 };
 use std::collections::BTreeMap;
 
@@ -33,7 +34,7 @@ pub(crate) fn untested(nemeses: &[String], needed: Service, record: &Record) -> 
     let of = |nemesis: &String| {
         let mut felt = felt.iter().filter(|fault| fault.nemesis == *nemesis).peekable();
         if felt.peek().is_none() {
-            return Some(format!("no fault of nemesis {nemesis} took effect"));
+            return Some(Gap::no_effect_of(nemesis));
         }
         let is_tested = match needed {
             Service::DuringEach => {
