@@ -228,6 +228,20 @@ fn one_database_behind_a_proxy_keeps_its_promise_and_replicas_there_are_named_as
     }
 }
 
+#[test]
+#[ignore = "needs the simulator and PostgreSQL"]
+fn a_single_node_without_clients_is_named_as_unread() {
+    const OTHER: &str = r#"
+        [roles.standby]
+        command = ["sleep", "999"]
+        ready = "running""#;
+    let out = folder();
+    let system = changed("postgres", out.path(), |text| format!("{text}{OTHER}"));
+    let load = "--variant repeatable-read --features none --nemesis none --time-limit 3s --rate 20 --seed 1";
+    let output = simulate(&format!("test {system} {load}"), out.path(), 0);
+    assert!(stdout(&output).contains("clients do not use n2"), "{}", stdout(&output));
+}
+
 fn assert_replica_was_tested(out: &Path) {
     let results = results(&latest(out));
     assert!(count_of("read at a replica", &results) > 0);

@@ -53,7 +53,9 @@ pub(super) fn unread_servers(cluster: &Cluster) -> Option<Gap> {
     let is_unused = |node: &&str| test.role_of(node).is_some_and(|role| !role.has_clients) && !read.contains(node);
     let unread = Vec::from_iter(cluster.nodes().iter().map(String::as_str).filter(is_unused));
     let detail = format!(": clients do not use {}, so any copies there need a `digest`", unread.join(", "));
-    (unread.len() > 1).then(|| Gap::skipped(Topic::SomeReplicas, &detail))
+    // A single server behind a pooler has the data that clients have read.
+    let is_behind_pooler = unread.len() == 1 && unread == test.first_nodes();
+    (!unread.is_empty() && !is_behind_pooler).then(|| Gap::skipped(Topic::SomeReplicas, &detail))
 }
 
 pub(super) async fn dump(cluster: &Cluster, node: &str) -> io::Result<Dump> {
