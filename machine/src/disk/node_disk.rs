@@ -190,6 +190,7 @@ impl NodeDisk {
             *mount = Some(Mount::begin(&self.parts.volume, &self.parts.path)?);
         }
         self.parts.volume.faults.reset();
+        self.parts.keeps_all.store(false, Relaxed);
         self.parts.volume.usage().note_start();
         self.parts.volume.recorder().save_around_now();
         Ok(())
@@ -278,7 +279,8 @@ impl NodeDisk {
         self.parts.volume.sync_all();
     }
 
-    /// Lets power failures keep all data. A sync before one is not enough, because the node writes until it is killed.
+    /// Lets a power failure keep all data, until the next start. A sync is not enough, because the node writes until it
+    /// is killed.
     #[doc(hidden)]
     pub fn keep_all(&self) {
         self.parts.keeps_all.store(true, Relaxed);
