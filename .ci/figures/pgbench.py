@@ -83,5 +83,6 @@ def repeat(run: Path, programs: Path) -> float:
             report = call("pgbench", *load, *(f"--file={number}.sql" for number in range(SCRIPTS)))
         finally:
             call("pg_ctl", "stop", "--mode=fast")
-        counts = re.findall(r"number of (?:transactions actually processed|failed transactions): (\d+)", report)
+        # The same lines follow for each script, with an indent.
+        counts = re.findall(r"(?m)^number of (?:transactions actually processed|failed transactions): (\d+)", report)
         return sum(map(int, counts)) / (machine_cpu_s() - start)
