@@ -1,5 +1,6 @@
 //! `whitewater replay`: repeats a run with the same plan and schedule, and counts how often the verdict is the same.
 
+mod omissions;
 pub mod pack;
 mod stop;
 
@@ -13,6 +14,7 @@ use crate::{
     exit::Exit,
     interrupt::{exit_of, is_interrupted, remember_violation},
 };
+use omissions::Omissions;
 use reports::wrap::beside;
 use std::collections::BTreeSet;
 use whitewater_engine::{
@@ -70,10 +72,15 @@ pub fn run(options: &ReplayOptions) -> Result<Exit, Failure> {
     if let Some([bug]) = before.as_ref().ok().map(|before| &before.bugs[..]) {
         eprint!("{}", beside("looking for: ", &bug.headline()));
     }
+    let mut omissions = recorded.results().ok().map(|results| Omissions::of(&RunDir::new(&recorded.folder), results));
     let proposal = Proposal::new("replay", (test, plan));
     let outcomes = series.run_all(vec![proposal.clone(); options.times as usize], &mut |outcome| {
         let (results, folder) = (outcome.judged()?, outcome.folder.clone().unwrap_or_default());
         number += 1;
+        if let Some(omissions) = &mut omissions {
+            omissions.note_features(&RunDir::new(&folder), results);
+            omissions.note_faults(results);
+        }
         if is_same && !options.packed && outcome.exit == Exit::Valid {
             before.iter().filter(|before| !before.bugs.is_empty()).for_each(|before| print(&before.passing(results)));
         }
@@ -102,12 +109,22 @@ pub fn run(options: &ReplayOptions) -> Result<Exit, Failure> {
     if has_diverged && !options.packed && has_usable_pack(&RunDir::new(&recorded.folder)) {
         print("with --packed, the replay uses the programs and files of the first run");
     }
-    if let Some(before) = before.as_ref().ok().filter(|before| times == 0 && !before.bugs.is_empty()) {
+    let missed = before.as_ref().ok().filter(|before| times == 0 && !before.bugs.is_empty());
+    if let Some((before, mut omissions)) = missed.zip(omissions) {
         if is_failure(exit) {
             print(&format!("but the replay {OTHER_FAILURE}"));
         }
         if has_diverged {
-            exit = exit.max(try_other_seeds(&mut super::carry_out::series(Keep::Failures, 1)?, proposal, before)?);
+            let mut series = super::carry_out::series(Keep::Failures, 1)?;
+            exit = exit.max(try_other_seeds(&mut series, proposal, before, &mut omissions)?);
+        }
+        let skipped = omissions.phrases();
+        if exit == Exit::Valid && !skipped.is_empty() {
+            print(&format!(
+                "but that proves nothing: unlike the failed run, the replay skipped {}",
+                skipped.join(", ")
+            ));
+            exit = Exit::Nothing;
         }
     }
     Ok(exit_of(exit))
@@ -154,13 +171,19 @@ fn compare(replay: &RunDir, earlier: &Record, recorded: &Recorded) -> Result<boo
 
 /// Runs the same faults with other seeds, until the recorded verdict comes back. Returns the worst exit code. A
 /// fault can miss by chance, so one seed that passes makes up for those that prove nothing.
-fn try_other_seeds(series: &mut Series, mut proposal: Proposal, before: &Expected) -> Result<Exit, Failure> {
+fn try_other_seeds(
+    series: &mut Series,
+    mut proposal: Proposal,
+    before: &Expected,
+    omissions: &mut Omissions,
+) -> Result<Exit, Failure> {
     eprintln!("a change also shifts the timing, so trying {OTHER_SEEDS} other seeds; Ctrl-C stops that");
     let (mut exits, mut is_back, mut tried) = (Vec::new(), false, 0);
     while !is_back && tried < OTHER_SEEDS && !series.is_interrupted() {
         (proposal.test.seed, tried) = (proposal.test.seed.wrapping_add(1), tried + 1);
         series.run_all(vec![proposal.clone()], &mut |outcome| {
             exits.push(outcome.exit);
+            omissions.note_faults(outcome.judged()?);
             is_back = before.is_shown_by(outcome, outcome.judged()?);
             remember_violation(outcome.exit);
             Ok::<_, Failure>(())
