@@ -218,7 +218,7 @@ fn one_database_behind_a_proxy_keeps_its_promise_and_replicas_there_are_named_as
         clients = true"#;
     for (options, said) in [
         ("--variant repeatable-read --nemesis kill", "strong-snapshot-isolation"),
-        ("--variant standby --nemesis none --time-limit 3s", "not all replicas were compared"),
+        ("--variant standby --nemesis none --time-limit 3s", "clients do not connect to n1 (node), n2 (node)"),
     ] {
         let out = folder();
         let system = changed("postgres", out.path(), |text| format!("{text}{PROXY}"));
@@ -239,7 +239,7 @@ fn a_single_node_without_clients_is_named_as_unread() {
     let system = changed("postgres", out.path(), |text| format!("{text}{OTHER}"));
     let load = "--variant repeatable-read --features none --nemesis none --time-limit 3s --rate 20 --seed 1";
     let output = simulate(&format!("test {system} {load}"), out.path(), 0);
-    assert!(stdout(&output).contains("clients do not use n2"), "{}", stdout(&output));
+    assert!(stdout(&output).contains("clients do not connect to n2"), "{}", stdout(&output));
 }
 
 fn assert_replica_was_tested(out: &Path) {

@@ -240,7 +240,7 @@ async fn entries(session: &mut Session) -> Result<Vec<String>, Error> {
     begin(session).await?;
     let mut entries = Vec::new();
     for (label, query) in [
-        ("row", "SELECT id, code, n, list FROM ww_lists WHERE id >= 0"),
+        ("row", "SELECT id, code, n, list, pad FROM ww_lists WHERE id >= 0"),
         ("filler rows", &filler),
         ("untouched rows", &untouched_rows(session)),
     ] {

@@ -15,7 +15,7 @@ use crate::{
     future::{join_all, within},
     runner::Clients,
     span::Span,
-    verdict::{Gap, Topic},
+    verdict::{Gap, GapKind, Topic},
 };
 use std::{io, time::Duration};
 
@@ -52,10 +52,9 @@ pub(super) fn unread_servers(cluster: &Cluster) -> Option<Gap> {
     let (test, read) = (cluster.test(), nodes_with_copy(cluster));
     let is_unused = |node: &&str| test.role_of(node).is_some_and(|role| !role.has_clients) && !read.contains(node);
     let unread = Vec::from_iter(cluster.nodes().iter().map(String::as_str).filter(is_unused));
-    let detail = format!(": clients do not use {}, so any copies there need a `digest`", unread.join(", "));
-    // A single server behind a pooler has the data that clients have read.
-    let is_behind_pooler = unread.len() == 1 && unread == test.first_nodes();
-    (!unread.is_empty() && !is_behind_pooler).then(|| Gap::skipped(Topic::SomeReplicas, &detail))
+    // Whitewater cannot tell a replica from the only server behind a pooler, so the sentence has to fit both.
+    let sentence = format!("clients do not connect to {}, so any replica there was not compared", unread.join(", "));
+    (!unread.is_empty()).then(|| Gap::remark(GapKind::Skipped { topic: Topic::SomeReplicas }, sentence, false))
 }
 
 pub(super) async fn dump(cluster: &Cluster, node: &str) -> io::Result<Dump> {
