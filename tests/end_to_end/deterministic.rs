@@ -176,10 +176,13 @@ fn a_repair_passes_without_a_fault_that_had_no_effect_in_the_failed_run() {
 #[test]
 #[ignore = "needs a sandbox and Python"]
 fn a_replay_that_skips_the_harmful_fault_proves_nothing() {
-    let before_writes = "nemesis = 'power', kind = 'whole', target = 'all', start = 0, duration = '100ms', sync = 0";
-    let after_line = "nemesis = 'power', kind = 'whole', target = 'all', start = 0, duration = '100ms', when = ['n1 has logged `busy`']";
-    let server = "threading.Timer(1, lambda: print('busy', flush=True)).start()\nserve(on_disk(lambda log: None))";
-    let system = SmallSystem::new(&format!("import threading\n{server}")).faults(&[before_writes, after_line]);
+    let server = "import threading
+if os.path.exists(f'{DATA}/log'):
+    threading.Timer(0.3, lambda: print('busy', flush=True)).start()
+    serve(on_disk(lambda log: None))
+serve(on_disk())";
+    let after_line = POWER.replace("start = '1s'", "start = 0, when = ['n1 has logged `busy`']");
+    let system = SmallSystem::new(server).faults(&[POWER, &after_line]);
     system.test(UNDER_POWER, 1);
     let said = system.replace("server.py", "'busy'", "'quiet'").run("replay latest", 4);
     assert!(said.contains("the replay skipped 1 fault of nemesis power"), "{said}");
