@@ -37,6 +37,8 @@ fn a_slower_program_fails_against_its_baseline_and_only_warns_against_earlier_ru
     assert_eq!(change(compare(&old, &new)).as_deref(), Some("worse"));
     assert_eq!(change(compare(&new, &old)).as_deref(), Some("better"));
 
+    // On a busy machine, three runs can leave even a tenfold latency unclear.
+    let options = options.replace("--times 3", "--times 6");
     let output = run(&format!("{options} {}", old.display()), &out);
     assert_eq!(output.status.code(), Some(0), "{}{}", stdout(&output), stderr(&output));
     assert!(stderr(&output).contains("latency +"), "{}", stderr(&output));
