@@ -1,4 +1,4 @@
-//! What a failed run has tested and its replays have not. Without that, a replay that passes proves no repair.
+//! Finds the faults and SQL features that a failed run used and its replays skipped. `replay` then exits with 4, not 0.
 
 use std::collections::{BTreeMap, BTreeSet};
 use whitewater_model::{
