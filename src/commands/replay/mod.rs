@@ -72,14 +72,13 @@ pub fn run(options: &ReplayOptions) -> Result<Exit, Failure> {
     if let Some([bug]) = before.as_ref().ok().map(|before| &before.bugs[..]) {
         eprint!("{}", beside("looking for: ", &bug.headline()));
     }
-    let mut omissions = recorded.results().ok().map(|results| Omissions::of(&RunDir::new(&recorded.folder), results));
+    let mut omissions = recorded.results().ok().map(Omissions::of);
     let proposal = Proposal::new("replay", (test, plan));
     let outcomes = series.run_all(vec![proposal.clone(); options.times as usize], &mut |outcome| {
         let (results, folder) = (outcome.judged()?, outcome.folder.clone().unwrap_or_default());
         number += 1;
         if let Some(omissions) = &mut omissions {
-            omissions.note_features(&RunDir::new(&folder), results);
-            omissions.note_faults(results);
+            omissions.note(outcome.exit, results);
         }
         if is_same && !options.packed && outcome.exit == Exit::Valid {
             before.iter().filter(|before| !before.bugs.is_empty()).for_each(|before| print(&before.passing(results)));
@@ -124,6 +123,7 @@ pub fn run(options: &ReplayOptions) -> Result<Exit, Failure> {
                 "but that proves nothing: unlike the failed run, the replay skipped {}",
                 skipped.join(", ")
             ));
+            print("its report says why. If your change rules that out on purpose, test the change with `search`");
             exit = Exit::Nothing;
         }
     }
@@ -183,7 +183,7 @@ fn try_other_seeds(
         (proposal.test.seed, tried) = (proposal.test.seed.wrapping_add(1), tried + 1);
         series.run_all(vec![proposal.clone()], &mut |outcome| {
             exits.push(outcome.exit);
-            omissions.note_faults(outcome.judged()?);
+            omissions.note(outcome.exit, outcome.judged()?);
             is_back = before.is_shown_by(outcome, outcome.judged()?);
             remember_violation(outcome.exit);
             Ok::<_, Failure>(())
