@@ -20,6 +20,8 @@ pub enum GapKind {
     Operations,
     /// The faults had too little effect. A search adds up those of all its trials.
     Faults,
+    /// The same for a nemesis of which no fault had any effect.
+    IdleNemesis { nemesis: String },
     /// Something was not checked, or was excused.
     Skipped {
         #[serde(deserialize_with = "Topic::read_any_version")]
@@ -62,23 +64,20 @@ impl Gap {
         Gap { weight: Weight::ProvesNothing, ..Gap::skipped(topic, &format!(": {reason}")) }
     }
 
-    /// Returns the sentence for a nemesis without any effect.
-    #[doc(hidden)]
-    pub fn no_effect_of(nemesis: &str) -> String {
-        format!("no fault of nemesis {nemesis} took effect")
-    }
-
     /// Makes this gap a remark if it only says that one of these nemeses had no effect.
     #[doc(hidden)]
     pub fn allow_idle(&mut self, nemeses: &[String]) {
-        if nemeses.iter().any(|nemesis| self.sentence == Gap::no_effect_of(nemesis)) {
+        if matches!(&self.kind, GapKind::IdleNemesis { nemesis } if nemeses.contains(nemesis)) {
             self.weight = self.weight.min(Weight::Remark);
         }
     }
 
     /// Returns whether other trials of a search can make up for this gap, so that its own trial still counts.
     pub(super) fn is_closed_by_other_trials(&self) -> bool {
-        matches!(self.kind, GapKind::Faults | GapKind::Skipped { topic: Topic::NotJudged { .. } })
+        matches!(
+            self.kind,
+            GapKind::Faults | GapKind::IdleNemesis { .. } | GapKind::Skipped { topic: Topic::NotJudged { .. } }
+        )
     }
 
     pub(super) fn undecided(checker: &str, sentence: String) -> Gap {

@@ -3,7 +3,7 @@
 use super::gaps;
 use crate::{
     checker::CheckResult,
-    verdict::{Accusation, Evidence, Harm, Trouble, judge},
+    verdict::{Accusation, Evidence, Gap, GapKind, Harm, Trouble, judge},
 };
 use std::collections::BTreeMap;
 
@@ -36,7 +36,8 @@ pub fn exit_code(findings: &Findings<'_>) -> (i32, String) {
     evidence.troubles.extend(findings.trouble.map(|sentence| Trouble::of_harness(Harm::Nothing, sentence)));
     evidence.gaps.extend(gaps::nothing_judged(findings.served, findings.checkers));
     if evidence.gaps.is_empty() {
-        evidence.gaps = gaps::of_nemeses(findings.untested, findings.nemeses, findings.are_named);
+        let untested = Vec::from_iter(findings.untested.iter().map(|text| Gap::remark(GapKind::Faults, text, false)));
+        evidence.gaps = gaps::of_nemeses(&untested, findings.nemeses, findings.are_named);
     }
     for (checker, result) in findings.checkers {
         evidence.add(checker, &result.clone().into());

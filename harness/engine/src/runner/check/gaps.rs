@@ -114,12 +114,10 @@ pub(crate) fn of_faults(facts: &Facts, record: &Record, coverage: &[Situation], 
     let mut gaps = match test.demands_service() {
         true if facts.are_named && !is_undisturbed => Vec::new(),
         // Idle services may send and store nothing.
-        true if test.checks_only_health() && untested.len() < test.nemesis.len() => {
-            untested.into_iter().map(remark).collect()
-        }
+        true if test.checks_only_health() && untested.len() < test.nemesis.len() => untested,
         true => of_nemeses(&untested, test.nemesis.len(), facts.are_named),
         // Many such nodes need no messages to each other, or only a few of their links.
-        false => untested.into_iter().map(remark).collect(),
+        false => untested,
     };
     gaps.iter_mut().for_each(|gap| gap.allow_idle(&test.idle_nemeses));
     gaps.extend(nemesis::gaps(&record.faults, &record.nodes).map(remark));
@@ -168,9 +166,9 @@ pub(crate) fn of_images(cluster: &Cluster) -> Vec<Gap> {
 }
 
 /// Each nemesis that the user has named has to be tested. Of `all` or of a swarm, half are enough.
-pub(crate) fn of_nemeses(untested: &[String], all: usize, are_named: bool) -> Vec<Gap> {
+pub(crate) fn of_nemeses(untested: &[Gap], all: usize, are_named: bool) -> Vec<Gap> {
     let weight = if are_named { Weight::ProvesNothing } else { Weight::Warning };
-    let mut gaps = Vec::from_iter(untested.iter().map(|sentence| Gap::new(GapKind::Faults, weight, sentence)));
+    let mut gaps = Vec::from_iter(untested.iter().map(|gap| Gap { weight, ..gap.clone() }));
     if !are_named && untested.len() * 2 > all {
         let sentence = format!("only {} of {all} nemeses were tested", all.saturating_sub(untested.len()));
         gaps.push(Gap::remark(GapKind::Faults, sentence, true));

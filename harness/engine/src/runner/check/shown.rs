@@ -6,7 +6,7 @@ use crate::{
     history::{Effect, Fault, Operation, Outcome},
     runner::workload::actors::kind_of,
     test::Test,
-    verdict::Gap,
+    verdict::{Gap, GapKind},
 };
 use std::collections::BTreeMap;
 
@@ -27,14 +27,15 @@ pub(crate) enum Service {
     Ever,
 }
 
-/// Returns one sentence for each nemesis that was not tested, with the reason.
-pub(crate) fn untested(nemeses: &[String], needed: Service, record: &Record) -> Vec<String> {
+/// Returns a remark for each nemesis that was not tested, with the reason.
+pub(crate) fn untested(nemeses: &[String], needed: Service, record: &Record) -> Vec<Gap> {
     let felt: Vec<&Fault> = record.faults.iter().filter(|fault| fault.evidence.effect == Effect::Installed).collect();
     let has_any = needed == Service::DuringAny && felt.iter().any(|fault| is_met(fault, record));
     let of = |nemesis: &String| {
         let mut felt = felt.iter().filter(|fault| fault.nemesis == *nemesis).peekable();
         if felt.peek().is_none() {
-            return Some(Gap::no_effect_of(nemesis));
+            let kind = GapKind::IdleNemesis { nemesis: nemesis.clone() };
+            return Some(Gap::remark(kind, format!("no fault of nemesis {nemesis} took effect"), false));
         }
         let is_tested = match needed {
             Service::DuringEach => {
@@ -45,7 +46,8 @@ pub(crate) fn untested(nemeses: &[String], needed: Service, record: &Record) -> 
             Service::DuringAny => has_any,
             Service::Ever => true,
         };
-        (!is_tested).then(|| format!("no operation succeeded during a fault of nemesis {nemesis}"))
+        let sentence = format!("no operation succeeded during a fault of nemesis {nemesis}");
+        (!is_tested).then(|| Gap::remark(GapKind::Faults, sentence, false))
     };
     nemeses.iter().filter_map(of).collect()
 }
@@ -193,8 +195,10 @@ mod tests {
     #[test]
     fn a_nemesis_is_tested_if_a_fault_took_effect_and_clients_were_served_during_it() {
         use EventType::{Fail, Ok};
-        let untested =
-            |faults, operations: &[_]| untested(&["kill".to_owned()], Service::DuringEach, &record(faults, operations));
+        let untested = |faults, operations: &[_]| {
+            let gaps = untested(&["kill".to_owned()], Service::DuringEach, &record(faults, operations));
+            Vec::from_iter(gaps.into_iter().map(|gap| gap.sentence))
+        };
         let kill = |effect| fault("kill", effect, 100, Some(200));
         assert_eq!(untested(vec![kill(Effect::Installed)], &[(150, 160, Ok)]), [""; 0]);
         assert_eq!(untested(vec![fault("kill", Effect::Installed, 100, None)], &[(4900, 4999, Ok)]), [""; 0]);
