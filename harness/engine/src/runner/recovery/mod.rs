@@ -90,7 +90,7 @@ impl TestRun<'_> {
             progress.gaps.extend(comparison.gap);
             failures.extend(comparison.failure);
         }
-        progress.gaps.extend(self.auditor().and_then(|_| replicas::unread_servers(self.cluster)));
+        progress.gaps.extend(replicas::unread_servers(self.cluster));
         progress.gaps.extend(self.audit_finally(&core.names).await);
         progress.own_check = self.own_check(clients, served.is_ok() && failures.is_empty()).await?;
         if failures.is_empty() {

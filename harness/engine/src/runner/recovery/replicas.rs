@@ -50,10 +50,16 @@ pub(super) fn nodes_with_copy(cluster: &Cluster) -> Vec<&str> {
 /// Returns a gap if a database may have replicas that Whitewater cannot read, such as those behind a pooler.
 pub(super) fn unread_servers(cluster: &Cluster) -> Option<Gap> {
     let (test, read) = (cluster.test(), nodes_with_copy(cluster));
+    if cluster.system().capabilities().inspector.auditor().is_none() || !test.has_clients() {
+        return None;
+    }
     let is_unused = |node: &&str| test.role_of(node).is_some_and(|role| !role.has_clients) && !read.contains(node);
     let unread = Vec::from_iter(cluster.nodes().iter().map(String::as_str).filter(is_unused));
     // Whitewater cannot tell a replica from the only server behind a pooler, so the sentence has to fit both.
-    let sentence = format!("clients do not connect to {}, so any replica there was not compared", unread.join(", "));
+    let sentence = format!(
+        "clients do not connect to {}, so any replica there was not compared (that needs a `digest`)",
+        unread.join(", ")
+    );
     (!unread.is_empty()).then(|| Gap::remark(GapKind::Skipped { topic: Topic::SomeReplicas }, sentence, false))
 }
 
@@ -180,7 +186,10 @@ fn equal(cluster: &Cluster, clients: &Clients, replicas: &[Replica], earlier: &D
         };
     }
     let (nodes, entries) = (replicas.len() as u64, last.count() as u64);
-    let summary = || format!("{nodes} nodes have the same data");
+    let summary = || match unread_servers(cluster) {
+        Some(_) => format!("{nodes} nodes return the same data, but may get it from one server"),
+        None => format!("{nodes} nodes have the same data"),
+    };
     judged(CheckResult::of(Vec::new(), [("nodes", nodes), ("entries", entries)], summary))
 }
 
