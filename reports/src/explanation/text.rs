@@ -15,6 +15,7 @@ use crate::{
     violations::failed_program,
     wrap::{COLUMNS, wrap},
 };
+use std::collections::BTreeSet;
 use whitewater_model::labels::NodeLabels;
 
 const LINES_MAX: usize = 25;
@@ -236,7 +237,9 @@ fn faults(faults: &[FaultEffect], none: &str, most: usize, labels: &NodeLabels) 
     let mut lines: Vec<String> =
         told.iter().zip(names).flat_map(|(fault, name)| row(name, &labels.apply(&describe_fault(fault)), 2)).collect();
     if !others.is_empty() {
-        lines.extend(row("", &format!("and {} more", others.len()), 1));
+        // The order is only a guess at which faults matter, so the nemeses of the others are named, too.
+        let nemeses = Vec::from_iter(BTreeSet::from_iter(others.iter().map(|fault| fault.nemesis.as_str())));
+        lines.extend(row("", &format!("and {} more ({})", others.len(), nemeses.join(", ")), 2));
     }
     lines
 }
