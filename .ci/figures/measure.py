@@ -89,7 +89,8 @@ def measure(program: Path, entry: Entry, seed: int, folder: Path) -> Entry:
         if "symptom" in entry:
             result["found_after_s"] = wait_for_symptom(process, folder / "search", entry)
         result["exit_code"] = process.wait()
-    if process.returncode in (254, 255):
+    is_cut_short = process.returncode < 0 or process.returncode == 130
+    if process.returncode in (254, 255) or (is_cut_short and not result.get("found_after_s")):
         raise SystemExit(f"nothing was measured; see {folder}/output.txt")
     result["cpu_s"] = round(pgbench.machine_cpu_s() - start, 1)
     if words[0] == "search":
