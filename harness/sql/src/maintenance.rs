@@ -6,18 +6,21 @@ use crate::{
     template::fill_with, transaction::NAME_PREFIX,
 };
 use rand::{RngExt, seq::IndexedRandom};
-use std::{convert::Infallible, future::pending, sync::Arc, time::Duration};
+use std::{convert::Infallible, future::pending, iter::repeat_n, ops::Range, sync::Arc, time::Duration};
 use tokio::time::{Instant, sleep};
 use whitewater_model::{lock, seed, store::Sender};
 
 /// The mean pause between two jobs.
 const JOB_PAUSE: Duration = Duration::from_millis(50);
-/// The same between the statements of batches. The server should have time to clean up the rows that one has left dead.
-const BATCH_PAUSE: Duration = Duration::from_millis(250);
+/// The same between the statements of a batch, for each of its rows. The server should have time to clean up dead rows.
+const BATCH_PAUSE_PER_ROW: Duration = Duration::from_micros(60);
 /// A job takes almost no virtual time, so a simulation adds this for each row, and the cost of so many rows for any job.
 const SIMULATED_PAUSE_PER_ROW: Duration = Duration::from_micros(50);
 const SIMULATED_ROWS_MIN: i64 = 8192;
-const BATCH_ROWS: i64 = 4096;
+/// The sizes of batches. A large one changes many pages once. A small one is repeated until it has changed as many rows, so
+/// these get long chains of versions, as counters and queues do. Clients cannot do that, because their lists would grow.
+const LARGE_BATCH: i64 = 4096;
+const SMALL_BATCH: i64 = 32;
 /// The time between two searches for prepared transactions. Their locks block the clients meanwhile.
 const ORPHAN_PAUSE: Duration = Duration::from_millis(250);
 
@@ -58,19 +61,23 @@ async fn run_batches(database: &Arc<Database>) -> Infallible {
     let rows = database.selection().filler_rows();
     let mut worker = Worker::new(database, "batches");
     while let Some((entry, _)) = batches.choose(&mut worker.rng) {
-        let low = worker.rng.random_range(0..rows) / BATCH_ROWS * BATCH_ROWS - rows;
-        for statement in batch(entry, low) {
-            worker.pause(BATCH_PAUSE).await;
+        // Small batches would send more statements than clients with a limited rate.
+        let is_small = !database.has_rate && !database.is_simulated && worker.rng.random();
+        let size = if is_small { SMALL_BATCH } else { LARGE_BATCH };
+        let low = worker.rng.random_range(0..rows) / size * size - rows;
+        let statements = batch(entry, low..(low + size).min(0));
+        for statement in repeat_n(&statements, (LARGE_BATCH / size) as usize).flatten() {
+            worker.pause(BATCH_PAUSE_PER_ROW * size as u32).await;
             let Some(session) = worker.session(Sender::Batch).await else { break };
-            let result = session.query(&statement).await;
+            let result = session.query(statement).await;
             worker.note(entry, result.map(drop));
         }
     }
     pending().await
 }
 
-pub(crate) fn batch(entry: &Entry, low: i64) -> Vec<String> {
-    let high = (low + BATCH_ROWS).min(0) - 1;
+pub(crate) fn batch(entry: &Entry, ids: Range<i64>) -> Vec<String> {
+    let (low, high) = (ids.start, ids.end - 1);
     entry.batch.iter().flatten().map(|statement| fill_with(statement, &[("low", &low), ("high", &high)])).collect()
 }
 

@@ -132,7 +132,7 @@ async fn probe(session: &mut Session, entry: &'static Entry) -> Result<(), CallE
         probe_forms(session, &selection).await?;
     }
     maintenance::run_job(session, entry).await.map_err(Error::before_commit)?;
-    for statement in maintenance::batch(entry, -PROBE_ROWS) {
+    for statement in maintenance::batch(entry, -PROBE_ROWS..0) {
         session.query(&statement).await.map_err(Error::before_commit)?;
     }
     Ok(())
