@@ -89,7 +89,7 @@ impl<'a> Search<'a> {
             functions: Functions::of(&folder),
             checkpoint: Checkpoint::read(&folder),
             budget: Budget::new(limits, state.trials, state.spent_s),
-            jobs: Jobs { chosen: limits.jobs, share: 1.0, headroom: Headroom::default() },
+            jobs: Jobs { chosen: limits.jobs, share: 1.0, peak: 0, is_held_back: false, headroom: Headroom::default() },
             listener,
             variants,
             simulated: None,

@@ -68,13 +68,16 @@ impl Scheduler {
         mut cost: impl FnMut(&Trial, Option<u64>) -> Option<Duration>,
     ) -> Result<Option<Trial>, String> {
         let mut order = Vec::from_iter((0..self.slots.len()).filter(|at| is_enabled(self.slots[*at].entry.name)));
-        order.sort_by_key(|at| self.next_debt(&self.slots[*at], draw.space));
+        order.sort_by_key(|at| {
+            let slot = &self.slots[*at];
+            (draw.are_faults_due && !slot.source.has_faults(), self.next_debt(slot, draw.space))
+        });
         let busy = Vec::from_iter(self.open.values().map(|open| open.trial.test.seed));
         for (turn, at) in order.iter().enumerate() {
             let slot = &mut self.slots[*at];
             let Some(mut trial) = slot.source.propose(draw, &mut self.corpus)? else { continue };
             if trial.prefix_ns.is_none() && draw.space.has_features() && draw.space.is_free("features") {
-                trial.test.features = draw.state.choose_features(draw.space, draw.seed);
+                trial.test.features = draw.state.choose_features(draw.space, draw.seed, !trial.faults.is_empty());
             }
             equip(&mut trial.test, &trial.faults);
             draw.make_cheaper(&mut trial);

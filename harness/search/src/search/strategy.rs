@@ -26,6 +26,8 @@ use std::{
 
 /// The time between two lines of progress.
 const PROGRESS: Duration = Duration::from_secs(10);
+/// The time between two checks of whether the starts of other trials still hold one back.
+const STARTS_POLL: Duration = Duration::from_millis(250);
 /// How often the sources are asked for a trial that fits into the rest of the budget.
 const DRAWS_MAX: u64 = 4;
 /// A simulation that outlasts the budget by this time is interrupted.
@@ -41,6 +43,7 @@ pub(super) struct Running {
     branch: Option<HeldBranch>,
     pub start: Instant,
     pub is_simulated: bool,
+    pub has_faults: bool,
     /// The wall time that the trial should take.
     pub expected: Duration,
     /// Known only at the end of a simulation.
@@ -139,8 +142,14 @@ impl Search<'_> {
             };
             let avoided = self.state.avoided(space, seed);
             let shares_starts = space.usual.deterministic && self.shares_starts();
-            let mut draw =
-                Draw { costs, effort, shares_starts, left, ..Draw::new(space, &self.state, &profile, seed, avoided) };
+            let mut draw = Draw {
+                costs,
+                effort,
+                shares_starts,
+                are_faults_due: self.are_faults_due() && !space.kinds.is_empty(),
+                left,
+                ..Draw::new(space, &self.state, &profile, seed, avoided)
+            };
             let mut scheduler = self.checkpoint.schedulers.remove(&space.id).unwrap_or_default().with_all_sources();
             let mut cheapest = self.cheapest;
             let is_enabled = |name: &str| self.sources.is_empty() || self.sources.iter().any(|it| it == name);
@@ -183,10 +192,17 @@ impl Search<'_> {
         if task.is_drawn() && trial.test.walk.is_none() {
             self.ask_for_functions(&trial.test);
         }
-        let is_simulated = trial.test.deterministic;
-        let running =
-            Running { task, branch, is_simulated, start: Instant::now(), expected: self.cost(&trial), cpu: None };
+        let running = Running {
+            task,
+            branch,
+            is_simulated: trial.test.deterministic,
+            has_faults: !trial.faults.is_empty(),
+            start: Instant::now(),
+            expected: self.cost(&trial),
+            cpu: None,
+        };
         self.running.insert(trial.test.out.clone(), running);
+        self.jobs.peak = self.jobs.peak.max(self.running.len());
         trial
     }
 
@@ -252,6 +268,10 @@ impl Strategy for Search<'_> {
         Ok(Some(self.begin(trial, task, None)))
     }
 
+    fn ask_again_after(&self) -> Option<Duration> {
+        self.jobs.is_held_back.then_some(STARTS_POLL)
+    }
+
     fn observe_cpu(&mut self, proposal: &Proposal, cpu: Duration) {
         self.running.entry(proposal.test.out.clone()).and_modify(|trial| trial.cpu = Some(cpu));
     }
@@ -269,7 +289,7 @@ impl Strategy for Search<'_> {
         }
         let comparing = Instant::now();
         let outcome = &self.excused_unless(task.needs_fault(outcome), proposal, outcome)?;
-        self.budget.triage += comparing.elapsed().div_f64(self.jobs().max(1.0));
+        self.budget.triage += comparing.elapsed().div_f64(self.used_jobs());
         // The end of a trial deletes its history.
         self.calibration.measured = self.state.profile.is_none().then(|| Measured::of(proposal, outcome, took));
         let end = self.end_trial(task, proposal, outcome, cost)?;

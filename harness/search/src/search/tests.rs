@@ -4,6 +4,7 @@
 mod branches;
 mod budget;
 mod drawing;
+mod jobs;
 mod judgement;
 mod made_up;
 mod stored;

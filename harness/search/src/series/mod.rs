@@ -101,7 +101,7 @@ impl Series {
     /// # Errors
     /// If the operating system refuses more threads.
     pub fn new(host: Arc<dyn Host>, interrupt: watch::Receiver<bool>, keep: Keep) -> io::Result<Series> {
-        let runtime = Builder::new_current_thread().build()?;
+        let runtime = Builder::new_current_thread().enable_time().build()?;
         let (wanted, start) = (Box::new(Symptom::is_safety), Instant::now());
         Ok(Series {
             jobs: Some(1),
@@ -177,7 +177,13 @@ impl Series {
                 };
                 running.spawn_blocking_on(run, self.runtime.handle());
             }
-            let Some(ended) = self.runtime.block_on(running.join_next()) else { break };
+            let patience = strategy.ask_again_after().unwrap_or(Duration::MAX);
+            let ended = match self.runtime.block_on(async { tokio::time::timeout(patience, running.join_next()).await })
+            {
+                Ok(Some(ended)) => ended,
+                Ok(None) => break,
+                Err(_elapsed) => continue,
+            };
             let (position, proposal, ended, cpu) =
                 ended.unwrap_or_else(|error| panic::resume_unwind(error.into_panic()));
             if self.jobs.is_none() {

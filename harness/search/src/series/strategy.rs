@@ -30,6 +30,12 @@ pub trait Strategy {
         None
     }
 
+    /// Returns the time after which it is asked for a test again, even if none has ended.
+    #[doc(hidden)]
+    fn ask_again_after(&self) -> Option<Duration> {
+        None
+    }
+
     /// Returns the variation of the test that it has just proposed.
     #[doc(hidden)]
     fn variation(&self) -> Variation {

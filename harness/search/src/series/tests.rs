@@ -135,6 +135,37 @@ fn a_strategy_chooses_by_what_it_has_observed() {
 }
 
 #[test]
+fn a_strategy_can_begin_a_test_before_another_has_ended() {
+    /// The answers to `propose`, from the last to the first.
+    struct Hesitant(Vec<Option<u64>>);
+
+    impl Strategy for Hesitant {
+        type Error = ();
+
+        fn propose(&mut self) -> Result<Option<Proposal>, ()> {
+            Ok(self.0.pop().flatten().map(proposal))
+        }
+
+        fn observe(&mut self, _: &Proposal, _: &Outcome) -> Result<(), ()> {
+            Ok(())
+        }
+
+        fn ask_again_after(&self) -> Option<Duration> {
+            Some(Duration::from_millis(1))
+        }
+
+        fn is_done(&self) -> bool {
+            self.0.is_empty()
+        }
+    }
+
+    let (mut series, host, _flag) = series(Keep::Nothing);
+    series.jobs = Some(2);
+    series.run(&mut Hesitant(vec![Some(0), None, Some(600_000)])).unwrap();
+    assert_eq!(host.most.load(SeqCst), 2);
+}
+
+#[test]
 fn a_strategy_that_is_done_interrupts_its_tests_and_still_observes_them() {
     struct UntilFirst(Vec<u64>, usize);
     impl Strategy for UntilFirst {

@@ -86,6 +86,8 @@ pub(super) struct Draw<'a> {
     pub costs: Costs,
     pub effort: Effort,
     pub shares_starts: bool,
+    /// Whether the sources with faults go first, whatever their debts are.
+    pub are_faults_due: bool,
     /// The rest of the budget.
     pub left: Duration,
 }
@@ -107,6 +109,7 @@ impl<'a> Draw<'a> {
             costs: Costs::default(),
             effort: Effort::FULL,
             shares_starts: false,
+            are_faults_due: false,
             left: Duration::from_secs(u32::MAX.into()),
         }
     }

@@ -36,4 +36,8 @@ impl Source for Contention {
         trial.is_bearable = !space.varies_rate();
         Ok(Some(trial))
     }
+
+    fn has_faults(&self) -> bool {
+        false
+    }
 }

@@ -68,6 +68,10 @@ pub(super) trait Source: Save {
         false
     }
 
+    fn has_faults(&self) -> bool {
+        true
+    }
+
     /// Returns the settings that its trials keep if they share the start of another one.
     fn needs(&self) -> Needs {
         Needs::Load

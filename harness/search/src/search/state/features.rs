@@ -99,8 +99,14 @@ impl FeatureCoverage {
 
 impl State {
     /// Most trials lack the features that the server refuses, and one that each finding needs, so that it hides no other.
-    pub(in crate::search) fn choose_features(&self, space: &Space, seed: u64) -> Vec<String> {
+    ///
+    /// Half of the trials with faults have none. Maintenance forces data to the disk, which hides a missing sync, and the bug
+    /// of a feature can end a trial before its faults.
+    pub(in crate::search) fn choose_features(&self, space: &Space, seed: u64, has_faults: bool) -> Vec<String> {
         let rng = &mut seed::rng(seed, "avoided features");
+        if has_faults && rng.half() {
+            return Vec::new();
+        }
         let coverage = &self.coverage.features;
         let needed = self.findings.iter().filter_map(|finding| finding.features.as_ref());
         let mut avoided = Vec::from_iter(needed.filter_map(|features| features.needed.choose(rng)));

@@ -63,7 +63,7 @@ impl Search<'_> {
     /// Returns the next trial that shrinks, confirms or controls. These get half of the jobs.
     pub(super) fn next_refinement(&mut self) -> Result<Option<(Proposal, Task)>, Failure> {
         let refining = self.running.values().filter(|trial| trial.task.is_refining()).count();
-        if refining > 0 && 2.0 * refining as f64 >= self.jobs() || self.awaits_simulations() {
+        if refining > 0 && 2.0 * refining as f64 >= self.used_jobs() || self.awaits_simulations() {
             return Ok(None);
         }
         let replay = self.next_replay();
@@ -102,7 +102,7 @@ impl Search<'_> {
 
     /// Returns the longest time that a further trial for a finding may take.
     pub(super) fn share_left(&self) -> Duration {
-        let of_all_jobs = self.budget.left_for_triage(self.triage_share()).mul_f64(self.jobs().max(1.0));
+        let of_all_jobs = self.budget.left_for_triage(self.triage_share()).mul_f64(self.used_jobs());
         let running = self.running.values().filter(|trial| trial.is_triage());
         let reserved = running.map(|trial| trial.expected.max(trial.start.elapsed())).sum();
         of_all_jobs.saturating_sub(reserved).min(self.budget.left())
@@ -113,7 +113,7 @@ impl Search<'_> {
         self.budget.triage += match trial.task {
             _ if !trial.is_triage() || !self.state.has_open_finding() => Duration::ZERO,
             Task::Replay { is_alone: true, .. } => took,
-            _ => took.div_f64(self.jobs().max(1.0)),
+            _ => took.div_f64(self.used_jobs()),
         };
     }
 }

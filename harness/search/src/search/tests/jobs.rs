@@ -1,0 +1,46 @@
+//! Which trials run at the same time. None of them ends.
+
+use super::{
+    LOST,
+    made_up::{User, measurements, variants, with},
+};
+use crate::{
+    search::{Accepted, Limits, Measurements, Search, State, Variants},
+    series::Strategy,
+    span::Span,
+};
+use std::{iter, time::Duration};
+use whitewater_model::features::{Feature, Group};
+
+const HOUR: Duration = Duration::from_secs(3600);
+
+fn with_search(variants: &Variants, profile: Measurements, act: impl FnOnce(&mut Search<'_>)) {
+    let (folder, user) = (tempfile::tempdir().unwrap(), User(|| false));
+    let state = State { profile: Some(profile), ..State::new("raft".to_owned(), 1) };
+    let limits = Limits { time: HOUR, trials: None, jobs: None };
+    act(&mut Search::new(variants, Accepted::default(), (state, folder.path().to_owned()), limits, &user).unwrap());
+}
+
+#[test]
+fn triage_leaves_the_second_trial_to_the_sources_although_many_more_would_fit() {
+    let profile = Measurements { jobs: 24, overhead: Span(Duration::from_secs(2)), ..measurements() };
+    with_search(&variants(&["kill"]).0, profile, |search| {
+        with(&[LOST]).explore(search);
+        for _ in 0..2 {
+            search.propose().unwrap().expect("a trial");
+        }
+        assert_eq!(search.running.values().filter(|trial| trial.task.is_refining()).count(), 1);
+    });
+}
+
+#[test]
+fn the_third_trial_of_a_system_with_features_has_faults() {
+    let (mut variants, _) = variants(&["kill"]);
+    let feature = Feature { name: "merge", group: Group { name: "append", per_run: 1..=1 }, not_with: &[] };
+    variants.spaces[0].profile.features.push(feature);
+    with_search(&variants, Measurements { jobs: 4, ..measurements() }, |search| {
+        search.sources = vec!["contention".to_owned(), "episodes".to_owned()];
+        let have_faults = iter::from_fn(|| search.propose().unwrap()).map(|trial| !trial.faults.is_empty());
+        assert_eq!(Vec::from_iter(have_faults), [false, false, true, false]);
+    });
+}
