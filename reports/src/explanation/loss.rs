@@ -26,6 +26,7 @@ pub fn explain<'a>(records: &Records<'a>, missing: &Missing<'a>) -> Blame<'a> {
     let blame = (case.acknowledged_in_isolation().map(shown))
         .or_else(|| sign::find(records, missing.missed.as_slice(), &[sign::isolated]))
         .or_else(|| sign::find(records, &answers, &sign::IN_TRACES))
+        .or_else(|| case.crash_behind())
         .or_else(|| case.crash().map(shown))
         .or_else(|| case.new_leader())
         .or_else(|| case.second_leader().map(shown))
@@ -93,6 +94,27 @@ impl<'a> Case<'a, '_> {
         let deed = deed(self.records, fault, Some(keeper));
         let then = format!(", although it could not reach a majority of the nodes, under a fault that {deed}");
         Some(self.blame(known, [&then, ""], Some(fault)))
+    }
+
+    /// A node of another role ended, which clients do not use. The one that answered them may only pass requests on to it.
+    fn crash_behind(&self) -> Option<Blame<'a>> {
+        let (known, records, (last_seen, missed)) = (&self.missing.known, self.records, self.period());
+        let front = known.node.filter(|_| !self.is_back())?;
+        let has_first_role = |node: &str| records.voters.iter().any(|voter| voter == node);
+        let is_behind = |node: &&String| {
+            has_first_role(node) != has_first_role(front)
+                && records.operations.iter().all(|operation| operation.node.as_deref() != Some(node.as_str()))
+        };
+        let death = |node: &str| {
+            let down = records.life(node).down.iter().find(|(end, start)| *start >= last_seen && *end <= missed);
+            down.map(|(end, _)| *end)
+        };
+        let (end, node) = records.nodes.iter().filter(is_behind).filter_map(|node| Some((death(node)?, node))).min()?;
+        let killer = records.killer(node, end)?;
+        let deed = deed(records, killer, None);
+        let mut then = format!(". {node}, which may hold its data, went down at {} after a fault that {deed}", at(end));
+        then.extend(death(front).map(|end| format!(". {front} also went down, at {}", at(end))));
+        Some(self.blame(known, [&then, ""], Some(killer)))
     }
 
     /// The only node that is known to have had the write ended, or the reader restarted.

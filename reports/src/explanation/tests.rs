@@ -33,6 +33,8 @@ struct Run {
     are_nodes_assumed: bool,
     /// Whether each node answers from its own data.
     is_replicated: bool,
+    /// The number of the last nodes that have another role.
+    proxies: usize,
     summary: &'static str,
 }
 
@@ -64,7 +66,7 @@ impl Run {
         });
         let records = Records {
             nodes: &nodes,
-            voters: &nodes,
+            voters: &nodes[..nodes.len() - self.proxies],
             faults: &self.faults,
             lanes: &self.lanes,
             lives: &lives,
@@ -636,6 +638,17 @@ fn of_several_restarts_the_first_is_blamed_for_a_loss_and_the_others_are_counted
     let (node, fault, text) = told(&explained);
     assert_eq!((node, fault), ("n1", Some(0)));
     assert!(text.contains("at 0.200 s after a fault that killed n1. It restarted 1 more time before"), "{text}");
+}
+
+#[test]
+fn a_loss_behind_a_proxy_is_put_down_to_the_crash_of_its_server() {
+    let mut run = Run { proxies: 1, ..with_restart(vec![write(10, "n3", 5), read(9000, "n3", Value::Null)]) };
+    run.faults.push(fault(1, "kill", &["n3"], (5000, 5100)));
+    run.down.push(("n3", (5000, 5100)));
+    let explained = run.explain("Lost Commit", &[10, 9000]);
+    let (_, fault, text) = told(&explained);
+    assert_eq!(fault, Some(0));
+    assert!(text.contains("n1, which may hold its data, went down") && text.contains("n3 also went down"), "{text}");
 }
 
 #[test]

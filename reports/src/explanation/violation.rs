@@ -318,7 +318,7 @@ fn of_origin<'a>(records: &Records<'a>, violation: &Violation, node: Option<&'a 
         )),
         None => violation.time.and_then(|_| sign::circumstance(records, node, start, (start, start))),
     };
-    let what = if has_ended { "ended" } else { "did this" };
+    let what = if has_ended { "ended" } else { "showed this" };
     Some(Blame { answer, sign: sign.map(|sign| Sign { text: format!("{node} {what} {}.", sign.text), ..sign }) })
 }
 
