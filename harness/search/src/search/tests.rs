@@ -312,6 +312,25 @@ fn an_entry_with_features_does_not_accept_a_trial_without_them() {
 }
 
 #[test]
+fn a_loss_with_features_does_not_hide_one_under_a_fault_without_them() {
+    let under_kill = Stored::of("", &[with(&[LOST])]).state().findings[0].first().clone();
+    let mut without_fault = under_kill.clone();
+    without_fault.signature.nemeses.clear();
+    for (features, findings) in [("", 2), ("trigger", 2), ("merge trigger", 1)] {
+        let features = Vec::from_iter(features.split_whitespace().map(str::to_owned));
+        let trials = [(&without_fault, vec!["merge".to_owned()]), (&under_kill, features)];
+        for order in [[0, 1], [1, 0]] {
+            let mut state = State::new("mysql".to_owned(), 1);
+            for (observed, features) in order.map(|position| &trials[position]) {
+                let (number, _) = state.note((*observed).clone(), features, None, 0.0);
+                state.join(number);
+            }
+            assert_eq!(state.findings.len(), findings, "{trials:?} {order:?}");
+        }
+    }
+}
+
+#[test]
 fn with_features_another_symptom_in_another_variant_is_another_finding() {
     let mut state = Stored::of("", &[with(&[LOST])]).state();
     let mut lost = state.findings.remove(0).first().clone();

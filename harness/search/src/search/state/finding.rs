@@ -123,10 +123,22 @@ impl Finding {
             && self.accepted_with.iter().all(|name| features.contains(name))
     }
 
+    /// Returns whether a trial had what this finding may need. While its features are in doubt, it must not take in the
+    /// violation of a trial without any, or of one that differs in both features and nemeses.
+    pub(in crate::search) fn may_cause(&self, observed: &Observed, features: &[String]) -> bool {
+        let is_in_doubt = self.features.as_ref().is_some_and(|own| own.needed.is_empty());
+        let has_all = self.kept_features().iter().all(|name| features.contains(name));
+        let is_similar = !features.is_empty() && self.first().signature.nemeses == observed.signature.nemeses;
+        !is_in_doubt || has_all || is_similar || observed.identity.has_message()
+    }
+
     /// Returns whether the other finding may have the same cause.
     pub(in crate::search) fn explains(&self, other: &Finding) -> bool {
         let fits = |one: &Finding, other: &Finding| one.can_show_as(other.first(), other.kept_features());
-        self.first().explains(other.first()) && fits(self, other) && fits(other, self)
+        self.first().explains(other.first())
+            && self.may_cause(other.first(), other.kept_features())
+            && fits(self, other)
+            && fits(other, self)
     }
 
     /// Returns the symptom of a case under the nemeses that the finding needs.

@@ -258,10 +258,12 @@ impl State {
             let has_common = !it.first().signature.nemeses.is_disjoint(&observed.signature.nemeses);
             !it.is_shrunk && !it.is_accepted && it.first().identity.is_shown_by(&observed.identity) && has_common
         };
-        let findings = &self.findings;
+        let first = |fits: &dyn Fn(&Finding) -> bool| {
+            self.findings.iter().position(|it| fits(it) && it.may_cause(observed, features))
+        };
         let explains = |it: &Finding| it.first().explains(observed) && it.can_show_as(observed, features);
-        let known = findings.iter().position(|it| explains(it) && it.position(observed).is_some());
-        known.or_else(|| findings.iter().position(explains)).or_else(|| findings.iter().position(is_open))
+        let known = first(&|it| explains(it) && it.position(observed).is_some());
+        known.or_else(|| first(&explains)).or_else(|| first(&is_open))
     }
 
     /// Returns whether a violation would be a new finding, or a new symptom of one.

@@ -68,6 +68,7 @@ impl Search<'_> {
         }
         self.state.finding(number).features = Some(shrinking.features.result());
         self.triage.shrinking.insert(number, shrinking);
+        self.join(number)?;
         self.save()?;
         self.note(violations, run)
     }

@@ -282,7 +282,7 @@ impl Search<'_> {
     }
 
     /// Joins the findings that this one explains, or that explain it.
-    fn join(&mut self, number: u32) -> Result<(), Failure> {
+    pub(super) fn join(&mut self, number: u32) -> Result<(), Failure> {
         for (gone, kept) in saved::join(&mut self.state, &self.folder, number)? {
             self.say(&format!("finding {gone} is the same as finding {kept}"));
             self.triage.shrinking.remove(&gone);
