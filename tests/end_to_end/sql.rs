@@ -112,6 +112,33 @@ fn each_kind_of_damage_is_a_violation() {
 }
 
 #[test]
+#[ignore = "needs the simulator and PostgreSQL"]
+fn a_server_that_mishandles_one_kind_of_statement_does_not_pass() {
+    for (feature, event, body, code, said) in [
+        ("bulk-update", "UPDATE", "IF new.id < 0 THEN new.n = 7; END IF; RETURN new", 1, "no statement has written"),
+        ("bulk-delete", "INSERT", "IF new.id < 0 THEN RETURN NULL; END IF; RETURN new", 1, "has to change 4"),
+        ("new-keys", "DELETE", "RAISE feature_not_supported", 4, "no deletion of a row succeeded"),
+    ] {
+        // The trigger spares the statements before the load.
+        let row = if event == "DELETE" { "old" } else { "new" };
+        let sql = format!(
+            "CREATE FUNCTION harm() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN \
+               IF NOT EXISTS (SELECT FROM ww_lists WHERE id > 0) THEN RETURN {row}; END IF; {body}; END $$; \
+             CREATE FUNCTION attach() RETURNS event_trigger LANGUAGE plpgsql AS $$ BEGIN \
+               CREATE TRIGGER harm BEFORE {event} ON ww_lists FOR EACH ROW EXECUTE FUNCTION harm(); END $$; \
+             CREATE EVENT TRIGGER attach ON ddl_command_end WHEN TAG IN ('CREATE TABLE') EXECUTE FUNCTION attach()"
+        );
+        let setup = format!("[cluster]\nsetup = ['psql', '--host=n1', '--username=postgres', '--command', \"{sql}\"]");
+        let out = folder();
+        let system = changed("postgres", out.path(), |text| format!("{text}{setup}"));
+        let load = format!("--variant read-committed --features {feature} --rate 200 --time-limit 4s --nemesis none");
+        simulate(&format!("test {system} {load} --seed 1"), out.path(), code);
+        let results = results(&latest(out.path()));
+        assert!(results["reason"].to_string().contains(said), "{}", results["reason"]);
+    }
+}
+
+#[test]
 #[ignore = "needs a sandbox and PostgreSQL"]
 fn an_audit_without_its_index_proves_nothing() {
     const DROP: &str = r#"

@@ -26,6 +26,7 @@ const LEVEL: Isolation = Isolation::RepeatableRead;
 const LAST_TRIES: u32 = 8;
 const LAST_PAUSE: Duration = Duration::from_millis(250);
 const SUMS: &str = "COUNT(*), SUM(id), SUM(n)";
+const BULK_CHANGES: &str = "Bulk Changes";
 
 /// The sessions of the audits, by their nodes.
 #[derive(Default)]
@@ -53,6 +54,7 @@ impl Sessions {
             check_untouched_rows(&mut session).await?;
         }
         check_ids(&mut session).await?;
+        check_batch_rows(&mut session).await?;
         for entry in &database.selection().0 {
             match check_entry(&mut session, entry).await {
                 // The index of a job exists only at times, and MySQL refuses a hint without it.
@@ -155,7 +157,7 @@ async fn check_untouched_rows(session: &mut Session) -> Result<(), Error> {
         let Untouched { count, sum_of_ids, .. } = Untouched::of(&session.database);
         let found = reply.first_value().unwrap_or("0");
         // The node may be a pooler, so the claim does not say who has lost or changed the rows.
-        let claim = format!("returns {found} intact rows of the {count} that were inserted before the load");
+        let claim = format!("returns {found} intact rows of the {count} that no statement changes");
         let expected = format!("The right answer is `({count}, {sum_of_ids})`.");
         session.accuse("Untouched Rows", Excuse::LostCommits, &claim, vec![told(&query, &reply), expected]);
     }
@@ -172,6 +174,29 @@ async fn check_ids(session: &mut Session) -> Result<(), Error> {
         session.accuse("Known Rows", Excuse::DamagedFile, &claim, vec![told(&query, &reply)]);
     }
     Ok(())
+}
+
+/// Batches delete these rows, insert them again, and move the `y` in their `pad`.
+async fn check_batch_rows(session: &mut Session) -> Result<(), Error> {
+    if session.database.selection().0.iter().all(|entry| entry.batch.is_none()) {
+        return Ok(());
+    }
+    let is_intact = format!("n = 0 AND list = '' AND LENGTH(pad) = LENGTH({PAD}) AND TRIM(BOTH 'x' FROM pad) = 'y'");
+    let query = format!("SELECT * FROM ww_lists WHERE id < 0 AND MOD(id, 2) = 0 AND ({is_intact}) IS NOT TRUE LIMIT 3");
+    let reply = session.query(&query).await?;
+    if let Some(id) = reply.first_value() {
+        let claim = format!("has values in the row {id} that no statement has written");
+        session.accuse_part("values", BULK_CHANGES, Excuse::DamagedFile, &claim, vec![told(&query, &reply)]);
+    }
+    Ok(())
+}
+
+pub(crate) fn check_batch_count(session: &Session, statement: &str, reply: &Reply, expected: u64) {
+    if let Some(count) = reply.count.filter(|count| *count != expected) {
+        let claim = format!("changes {count} rows with a statement that has to change {expected}");
+        let reason = "Only this session changes these rows, and all its earlier statements have succeeded.".to_owned();
+        session.accuse_part("count", BULK_CHANGES, Excuse::LostCommits, &claim, vec![told(statement, reply), reason]);
+    }
 }
 
 async fn check_entry(session: &mut Session, entry: &Entry) -> Result<(), Error> {

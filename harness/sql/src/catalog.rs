@@ -84,7 +84,7 @@ pub(crate) struct Entry {
     /// The statements of one job of maintenance, and those that remove the remains of the last one and may fail.
     pub job: Option<Vec<String>>,
     pub cleanup: Vec<String>,
-    /// The statements that change the filler rows with even IDs from `{low}` to `{high}`.
+    /// Statements that each change all filler rows with even IDs from `{low}` to `{high}`. These exist after the last one.
     pub batch: Option<Vec<String>>,
 
     /// The number of rows with negative IDs, which no client uses. It is a power of two.

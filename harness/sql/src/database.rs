@@ -76,6 +76,8 @@ pub struct Database {
     pub(crate) seed: u64,
     pub(crate) is_simulated: bool,
     pub(crate) has_rate: bool,
+    /// Whether a write has to see the earlier ones of its session. A proxy before several servers may send each to another.
+    pub(crate) are_sessions_ordered: bool,
     /// The time for the set-up, for a job and for an audit.
     pub(crate) patience: Duration,
     pub(crate) plain: Selection,
@@ -98,10 +100,12 @@ pub struct Database {
 
 impl Database {
     pub fn new(settings: Settings, test: &RunSpec, run: &RunDir, patience: Duration) -> Database {
+        let has_clients = |node: &String| test.role_of(node).is_none_or(|role| role.has_clients);
         Database {
             seed: test.seed,
             is_simulated: test.deterministic,
             has_rate: test.rate.is_some(),
+            are_sessions_ordered: test.nodes <= 2 || test.node_names().iter().all(has_clients),
             patience,
             plain: Selection::new(settings.dialect, &[]),
             requested: Selection::new(settings.dialect, &test.features),

@@ -1,6 +1,7 @@
 //! The record of a database in a run: its statements, its damage, and the use of each feature.
 
-use crate::catalog::Entry;
+use crate::{catalog::Entry, error::Error, step::Action};
+use serde_json::Value;
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs::OpenOptions,
@@ -13,10 +14,12 @@ use whitewater_engine::system::{Audit, Damage};
 use whitewater_model::{
     checker::{Situation, SituationKind},
     store::Statement,
-    verdict::{Gap, Topic},
+    verdict::{Gap, GapKind, Topic},
 };
 
 const BUFFER_BYTES: usize = 64 << 10;
+/// Fewer refusals in a row may all be conflicts with other clients.
+const REFUSALS_MIN: u64 = 30;
 
 #[derive(Default)]
 pub(crate) struct Journal {
@@ -28,6 +31,9 @@ pub(crate) struct Journal {
     /// The successes of each feature, and its last error.
     pub uses: BTreeMap<&'static str, u64>,
     pub errors: BTreeMap<&'static str, String>,
+    /// The kinds of steps that have worked under the load, and the number of refusals of each with the last error.
+    pub working_steps: BTreeSet<&'static str>,
+    pub refused_steps: BTreeMap<&'static str, (u64, String)>,
     pub interrupted_jobs: u64,
     /// The transactions that replicas have answered; `None` if there is no replica.
     pub replica_reads: Option<u64>,
@@ -41,6 +47,19 @@ impl Journal {
     /// Returns a time in ns since the start of the workload.
     pub fn time(&self, moment: Instant) -> u64 {
         self.start.map_or(0, |start| moment.saturating_duration_since(start).as_nanos() as u64)
+    }
+
+    pub fn count_step(&mut self, action: Action, result: &Result<Value, Error>) {
+        match result {
+            // The row did not exist.
+            Ok(Value::Bool(false)) if action == Action::Delete => {}
+            Ok(_) => _ = self.working_steps.insert(action.noun()),
+            Err(error) if error.ends_session() => {}
+            Err(error) => {
+                let (count, last) = self.refused_steps.entry(action.noun()).or_default();
+                (*count, *last) = (*count + 1, error.to_string());
+            }
+        }
     }
 
     pub fn add(&mut self, statement: &Statement<'_>) {
@@ -94,6 +113,11 @@ impl Journal {
                     .map_or("no transaction or job with it succeeded during the load", |it| it);
                 audit.gaps.push(Gap::skipped(Topic::FailedFeature { feature: name.clone() }, &format!(": {cause}")));
             }
+        }
+        for (kind, (count, error)) in self.refused_steps.iter().filter(|(kind, _)| !self.working_steps.contains(*kind))
+        {
+            let sentence = format!("no {kind} succeeded ({count} refused), so none was tested: {error}");
+            audit.gaps.push(Gap::remark(GapKind::Operations, sentence, *count >= REFUSALS_MIN));
         }
         if entries.iter().any(|entry| entry.job.is_some()) {
             add("interrupted maintenance", "jobs of maintenance that lost their server", self.interrupted_jobs);

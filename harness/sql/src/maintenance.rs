@@ -6,7 +6,7 @@ use crate::{
     template::fill_with, transaction::NAME_PREFIX,
 };
 use rand::{RngExt, seq::IndexedRandom};
-use std::{convert::Infallible, future::pending, iter::repeat_n, ops::Range, sync::Arc, time::Duration};
+use std::{convert::Infallible, future::pending, ops::Range, sync::Arc, time::Duration};
 use tokio::time::{Instant, sleep};
 use whitewater_model::{lock, seed, store::Sender};
 
@@ -17,10 +17,11 @@ const BATCH_PAUSE_PER_ROW: Duration = Duration::from_micros(60);
 /// A job takes almost no virtual time, so a simulation adds this for each row, and the cost of so many rows for any job.
 const SIMULATED_PAUSE_PER_ROW: Duration = Duration::from_micros(50);
 const SIMULATED_ROWS_MIN: i64 = 8192;
-/// The sizes of batches. A large one changes many pages once. A small one is repeated until it has changed as many rows, so
-/// these get long chains of versions, as counters and queues do. Clients cannot do that, because their lists would grow.
+/// The sizes of batches. A large one changes many pages once. A small one is repeated for a while, so its rows get long
+/// chains of versions, as counters and queues do. Clients cannot do that, because their lists would grow.
 const LARGE_BATCH: i64 = 4096;
 const SMALL_BATCH: i64 = 32;
+const REPEAT_TIME: Duration = Duration::from_secs(1);
 /// The time between two searches for prepared transactions. Their locks block the clients meanwhile.
 const ORPHAN_PAUSE: Duration = Duration::from_millis(250);
 
@@ -60,17 +61,30 @@ async fn run_batches(database: &Arc<Database>) -> Infallible {
     let batches = database.selection().parts(|entry| entry.batch.as_ref());
     let rows = database.selection().filler_rows();
     let mut worker = Worker::new(database, "batches");
-    while let Some((entry, _)) = batches.choose(&mut worker.rng) {
+    // After an error, a statement may have been left out, or may still take effect.
+    let mut are_rows_known = database.are_sessions_ordered;
+    for (entry, _) in batches.iter().cycle() {
         // Small batches would send more statements than clients with a limited rate.
         let is_small = !database.has_rate && !database.is_simulated && worker.rng.random();
         let size = if is_small { SMALL_BATCH } else { LARGE_BATCH };
         let low = worker.rng.random_range(0..rows) / size * size - rows;
         let statements = batch(entry, low..(low + size).min(0));
-        for statement in repeat_n(&statements, (LARGE_BATCH / size) as usize).flatten() {
+        let end = Instant::now() + if is_small { REPEAT_TIME } else { Duration::ZERO };
+        for (position, statement) in statements.iter().enumerate().cycle() {
             worker.pause(BATCH_PAUSE_PER_ROW * size as u32).await;
+            are_rows_known &= worker.session.as_ref().is_none_or(Session::is_usable);
             let Some(session) = worker.session(Sender::Batch).await else { break };
             let result = session.query(statement).await;
+            match &result {
+                Ok(reply) if are_rows_known => {
+                    audit::check_batch_count(session, statement, reply, size.min(rows) as u64 / 2);
+                }
+                _ => are_rows_known = false,
+            }
             worker.note(entry, result.map(drop));
+            if position + 1 == statements.len() && Instant::now() >= end {
+                break;
+            }
         }
     }
     pending().await

@@ -37,8 +37,12 @@ pub(crate) async fn prepare(database: &Arc<Database>) -> io::Result<()> {
     }
     for server in database.servers() {
         check_copy(database, &server).await.map_err(|error| {
-            let advice =
-                "the nodes that clients use have to replicate one database, and its log may say why it does not";
+            let mut advice =
+                "the nodes that clients use have to replicate one database, and its log may say why it does not"
+                    .to_owned();
+            if database.requested.0.iter().any(|entry| !entry.is_plain()) {
+                advice += ". If it starts with `--features none`, a feature has stopped the replication";
+            }
             io::Error::other(format!("{} has not got the new table ({error}); {advice}", server.name))
         })?;
     }

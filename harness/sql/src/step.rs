@@ -25,6 +25,18 @@ pub(crate) enum Action {
     Delete,
 }
 
+impl Action {
+    pub fn noun(self) -> &'static str {
+        match self {
+            Action::Append(_) => "append",
+            Action::Read => "read by key",
+            Action::Select(_) => "read by a condition",
+            Action::Exists => "test for a row",
+            Action::Delete => "deletion of a row",
+        }
+    }
+}
+
 pub(crate) struct Step<'a> {
     pub action: Action,
     /// At least one, each with the ID of its row.

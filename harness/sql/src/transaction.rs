@@ -10,7 +10,7 @@ use crate::{
 };
 use rand::RngExt;
 use serde_json::Value;
-use std::time::Duration;
+use std::{sync::atomic::Ordering::Relaxed, time::Duration};
 use tokio::time::sleep;
 use whitewater_model::{lock, outcome::CallError};
 
@@ -49,6 +49,9 @@ impl Transaction<'_> {
         for step in steps {
             let result = self.run_step(step, may_lock && step.keys.len() == 1).await;
             self.session.row = None;
+            if self.session.database.is_under_load.load(Relaxed) {
+                self.session.database.journal().count_step(step.action, &result);
+            }
             results.push(result?);
             self.pause().await;
         }
