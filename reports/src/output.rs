@@ -5,12 +5,7 @@ use crate::{
     run::Run,
     text::clip,
 };
-use std::{
-    collections::VecDeque,
-    fs::{self, File},
-    io::{BufRead, BufReader, Read},
-    path::Path,
-};
+use std::{collections::VecDeque, fs};
 use whitewater_model::output_times;
 
 /// The greatest numbers of lines of all nodes together, before the moment and after it.
@@ -41,7 +36,7 @@ impl Output {
         for (node, path) in &files {
             let mut before = VecDeque::new();
             let mut after = Vec::new();
-            for line in timed_lines(path) {
+            for line in output_times::timed_lines(path) {
                 output.left_out += 1;
                 if line.0.saturating_sub(epoch) <= moment {
                     before.push_back(line);
@@ -60,43 +55,5 @@ impl Output {
         output.lines.sort_by_key(|line| line.time);
         output.lines.iter_mut().for_each(|line| line.time = line.time.saturating_sub(epoch));
         output
-    }
-}
-
-/// Returns the beginning of each line that is not blank, with the time of its first byte on the machine's clock.
-fn timed_lines(path: &Path) -> impl Iterator<Item = (u64, Vec<u8>)> + use<> {
-    let mut file = File::open(path).ok().map(BufReader::new);
-    let mut appends = output_times::read(path);
-    let [mut offset, mut length, mut time] = [0; 3];
-    let lines = std::iter::from_fn(move || {
-        let file = file.as_mut()?;
-        let mut line = Vec::new();
-        let mut count =
-            file.take(4 * LETTERS_MAX as u64).read_until(b'\n', &mut line).ok().filter(|count| *count > 0)?;
-        if !line.ends_with(b"\n") {
-            count += file.skip_until(b'\n').ok()?;
-        }
-        while length <= offset {
-            [length, time] = appends.next().unwrap_or([u64::MAX, time]);
-        }
-        offset += count as u64;
-        Some((time, line))
-    });
-    lines.filter(|(_, line)| !line.trim_ascii().is_empty())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_line_has_the_time_of_its_first_byte_also_after_a_long_one() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let path = folder.path().join("stderr");
-        fs::write(&path, format!("a\nb{}\n\nc\nd", "-".repeat(9000))).expect("a file");
-        let times = output_times::open(&path).expect("a file");
-        output_times::append(&times, &[[3, 10], [9005, 20], [9007, 30]]).expect("times");
-        let lines = Vec::from_iter(timed_lines(&path).map(|(time, line)| (time, line[0])));
-        assert_eq!(lines, [(10, b'a'), (10, b'b'), (30, b'c'), (30, b'd')]);
     }
 }

@@ -58,6 +58,15 @@ fn a_disk_error_does_not_excuse_a_node_that_has_worked_since() {
 }
 
 #[test]
+#[ignore = "needs a sandbox, FUSE and Python"]
+fn a_node_may_serve_while_it_reports_a_crash_that_began_at_its_disk_error() {
+    let report = r"os.write(2, b'mysqld got signal 6 ;\n')";
+    let options = "--schedule faults.toml --time-limit 12s";
+    on_error(&format!("{report}; threading.Timer(8, os._exit, [2]).start()")).faults(&[FAIL]).test(options, 0);
+    on_error(&format!("threading.Timer(8, lambda: ({report}, os._exit(2))).start()")).faults(&[FAIL]).test(options, 1);
+}
+
+#[test]
 #[ignore = "needs a sandbox and Python"]
 fn a_disk_fault_does_not_excuse_a_node_that_got_no_error() {
     let system =

@@ -64,6 +64,7 @@ const PARTS: &[&str] = &[
     "TRAP: FailedAssertion(",
     ") was terminated by signal 11",
     " got signal 11 ;",
+    " got signal 6 ;",
     "=== ASSERTION FAILED ===",
     " crashed by signal: ",
     " Guru Meditation: ",

@@ -5,13 +5,17 @@ use super::facts::Facts;
 use crate::{
     checker::CheckResult,
     cluster::{Cluster, end::NodeEnd, stop::Stop},
+    crash::Report,
     disk::{NodeDisk, Refusal, refusal},
     history::{Fault, Operation, Outcome},
+    mask::plain,
     nemesis::{Family, FaultKind, Need},
+    output_times,
     runner::Clock,
     store::RunDir,
     test::{Commands, HEALTH},
     verdict::{Gap, Harm, PROCESSES, Rule, Topic, Trouble},
+    world::UnexpectedExit,
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -22,7 +26,7 @@ use std::{
 /// Adds what the disks know to the facts of a run.
 pub(crate) fn weigh(cluster: &Cluster, facts: &mut Facts) {
     for stop in cluster.stops().into_iter().filter(|stop| !stop.is_announced) {
-        if has_worked_before(&stop, cluster, facts) {
+        if has_worked_before(&stop, cluster, facts) && !has_crashed_at_error(&stop, cluster, facts) {
             let is_it = |end: &&mut NodeEnd| end.node == stop.exit.node && end.noticed == stop.exit.noticed;
             for end in facts.node_ends.iter_mut().filter(is_it) {
                 end.facts.conditions.remove(&Rule::DiskError);
@@ -74,6 +78,27 @@ fn has_worked_before(Stop { exit, error, .. }: &Stop, cluster: &Cluster, facts: 
     served.unwrap_or_default().max(error.worked) >= proof_time(cluster)
 }
 
+/// Returns whether the report of a node's crash began at its disk errors. The other threads of a process go on serving while
+/// one prints a stack trace, which can take seconds.
+fn has_crashed_at_error(stop: &Stop, cluster: &Cluster, facts: &Facts) -> bool {
+    let Some(error) = stop.error else { return false };
+    let faults = &facts.progress.faults;
+    let Some(from) = cause_of(stop, faults, facts.clock).and_then(|cause| faults[cause].started) else { return false };
+    let period = from..facts.clock.time(error.time + proof_time(cluster));
+    report_time(&stop.exit, cluster, facts.clock).is_some_and(|time| period.contains(&time))
+}
+
+/// Returns when a process began the report of its crash. A simulation has no times of output yet, but computing takes no
+/// time there.
+fn report_time(exit: &UnexpectedExit, cluster: &Cluster, clock: Clock) -> Option<u64> {
+    let lines = Vec::from_iter(exit.last_output.lines().map(plain));
+    let report = Report::fatal(&lines).filter(|report| !report.may_be_caught())?;
+    let head = lines[*report.lines.first()?].trim();
+    let printed = cluster.outputs(&exit.node).into_iter().flat_map(|file| output_times::timed_lines(&file));
+    let heads = printed.filter(|(_, line)| plain(String::from_utf8_lossy(line).trim_end()).trim() == head);
+    heads.map(|(time, _)| time.saturating_sub(clock.epoch())).filter(|time| *time <= clock.time(exit.noticed)).max()
+}
+
 /// Returns the operations between two times that change data. A node can serve the others without its disk.
 fn writes(facts: &Facts, from: u64, to: u64) -> impl Iterator<Item = &Operation> {
     facts.recorded.operations.iter().filter(move |operation| {
@@ -88,16 +113,21 @@ fn time_served<'a>(operations: impl Iterator<Item = &'a Operation>) -> Option<Du
     Some(Duration::from_nanos(times.last().unwrap_or(first) - first))
 }
 
-/// Lets the fault that has stopped a node last until the node was back, so that no service is demanded of it before.
-fn prolong_cause(Stop { exit, error, back, .. }: &Stop, faults: &mut [Fault], clock: Clock) {
+/// Returns the position of the fault that has stopped a node.
+fn cause_of(Stop { exit, error, .. }: &Stop, faults: &[Fault], clock: Clock) -> Option<usize> {
     let (need, felt) = error.map_or((Need::UnknownFiles, exit.noticed), |error| (Need::Disk, error.time));
-    let is_cause = |fault: &&mut Fault| {
+    let is_cause = |fault: &Fault| {
         Family::find(&fault.nemesis).is_some_and(|family| family.needs(need))
             && fault.nodes.contains(&exit.node)
             && fault.started.is_some_and(|started| started <= clock.time(felt))
     };
-    let back = back.map(|back| clock.time(back));
-    if let Some(fault) = faults.iter_mut().filter(is_cause).max_by_key(|fault| fault.started)
+    (0..faults.len()).filter(|at| is_cause(&faults[*at])).max_by_key(|at| faults[*at].started)
+}
+
+/// Lets that fault last until the node was back, so that no service is demanded of it before.
+fn prolong_cause(stop: &Stop, faults: &mut [Fault], clock: Clock) {
+    let (exit, back) = (&stop.exit, stop.back.map(|back| clock.time(back)));
+    if let Some(fault) = cause_of(stop, faults, clock).map(|cause| &mut faults[cause])
         && fault.healed.is_some_and(|healed| back.is_none_or(|back| healed < back))
     {
         fault.healed = back;
