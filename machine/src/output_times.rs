@@ -40,6 +40,7 @@ pub fn read(output: &Path) -> impl Iterator<Item = [u64; 2]> + use<> {
 }
 
 /// Returns the beginning of each line that is not blank, with the time of its first byte on the machine's clock.
+#[doc(hidden)]
 pub fn timed_lines(path: &Path) -> impl Iterator<Item = (u64, Vec<u8>)> + use<> {
     let mut file = File::open(path).ok().map(BufReader::new);
     let mut appends = read(path);
