@@ -34,6 +34,7 @@ pub(crate) struct Journal {
     /// The kinds of steps that have worked under the load, and the number of refusals of each with the last error.
     pub working_steps: BTreeSet<&'static str>,
     pub refused_steps: BTreeMap<&'static str, (u64, String)>,
+    pub has_unchecked_batches: bool,
     pub interrupted_jobs: u64,
     /// The transactions that replicas have answered; `None` if there is no replica.
     pub replica_reads: Option<u64>,
@@ -118,6 +119,11 @@ impl Journal {
         {
             let sentence = format!("no {kind} succeeded ({count} refused), so none was tested: {error}");
             audit.gaps.push(Gap::remark(GapKind::Operations, sentence, *count >= REFUSALS_MIN));
+        }
+        if self.has_unchecked_batches {
+            let sentence =
+                "the number of changed rows was not checked for some batches, as after an error or behind a proxy";
+            audit.gaps.push(Gap::remark(GapKind::Operations, sentence, false));
         }
         if entries.iter().any(|entry| entry.job.is_some()) {
             add("interrupted maintenance", "jobs of maintenance that lost their server", self.interrupted_jobs);

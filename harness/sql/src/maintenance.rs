@@ -76,10 +76,11 @@ async fn run_batches(database: &Arc<Database>) -> Infallible {
             let Some(session) = worker.session(Sender::Batch).await else { break };
             let result = session.query(statement).await;
             match &result {
-                Ok(reply) if are_rows_known => {
+                Ok(reply) if are_rows_known && reply.count.is_some() => {
                     audit::check_batch_count(session, statement, reply, size.min(rows) as u64 / 2);
                 }
-                _ => are_rows_known = false,
+                Ok(_) => database.journal().has_unchecked_batches = true,
+                Err(_) => are_rows_known = false,
             }
             worker.note(entry, result.map(drop));
             if position + 1 == statements.len() && Instant::now() >= end {
