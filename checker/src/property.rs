@@ -4,30 +4,55 @@
 
 use crate::{Violation, objects::WrongAnswer, transactions::Order};
 
+/// What the name of a property stands for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Naming {
+    /// What has to hold, such as `Linearizability`.
+    Guarantee,
+    /// What must not happen, such as `Lost Write`.
+    Anomaly,
+}
+
+impl Naming {
+    pub fn of(property: &str) -> Naming {
+        match Property::named(property) {
+            Some(property) => property.naming(),
+            None if Order::is_in_name(property) => Naming::Anomaly,
+            None => Naming::Guarantee,
+        }
+    }
+}
+
 macro_rules! properties {
-    ($($variant:ident $name:literal $($class:ident)?;)*) => {
+    ($($naming:ident { $($variant:ident $name:literal $($class:ident)?;)* })*) => {
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
         pub enum Property {
-            $($variant,)*
+            $($($variant,)*)*
         }
 
         impl Property {
             pub const fn name(self) -> &'static str {
                 match self {
-                    $(Property::$variant => $name,)*
+                    $($(Property::$variant => $name,)*)*
                 }
             }
 
             pub fn named(name: &str) -> Option<Property> {
                 match name {
-                    $($name => Some(Property::$variant),)*
+                    $($($name => Some(Property::$variant),)*)*
                     _ => None,
+                }
+            }
+
+            fn naming(self) -> Naming {
+                match self {
+                    $($(Property::$variant => Naming::$naming,)*)*
                 }
             }
 
             fn class(self) -> Option<WrongAnswer> {
                 match self {
-                    $($(Property::$variant => Some(WrongAnswer::$class),)?)*
+                    $($($(Property::$variant => Some(WrongAnswer::$class),)?)*)*
                     _ => None,
                 }
             }
@@ -36,65 +61,75 @@ macro_rules! properties {
 }
 
 properties! {
-    LostCommit "Lost Commit" Lost;
-    LostWrite "Lost Write" Lost;
-    LostElement "Lost Element" Lost;
-    LostAddition "Lost Addition" Lost;
-    LostMessage "Lost Message" Lost;
-    LostJob "Lost Job" Lost;
-    Linearizability "Linearizability" Missed;
-    SequentialConsistency "Sequential Consistency" Missed;
-    MonotonicReads "Monotonic Reads" Missed;
-    ReadYourWrites "Read Your Writes" Missed;
-    UndeliveredElement "Undelivered Element" Missed;
-    SkippedMessage "Skipped Message" Missed;
-    CommittedOffset "Committed Offset" Missed;
-    HeldUntilReleased "Held until Released" Missed;
-    StaleRead "stale-read" Missed;
-    ImpossibleValue "Impossible Value" Invented;
-    UnexpectedElement "Unexpected Element" Invented;
-    Echo "Echo" Invented;
-    GarbageRead "garbage-read" Invented;
-    FutureRead "future-read" Invented;
-    PredicateMismatch "predicate-mismatch" Invented;
-    G1a "G1a" Aborted;
-    DirtyUpdate "dirty-update" Aborted;
-    ExtraTransfer "Extra Transfer" Duplicated;
-    DuplicatedElement "Duplicated Element" Duplicated;
-    DuplicatedMessage "Duplicated Message" Duplicated;
-    UniqueIds "Unique Ids" Duplicated;
-    DuplicateElements "duplicate-elements" Duplicated;
-    DuplicateDeletion "duplicate-deletion" Duplicated;
-    FirstInFirstOut "First In First Out" Reordered;
-    OrderOfOffsets "Order of Offsets" Reordered;
-    MonotonicWrites "Monotonic Writes" Reordered;
-    WritesFollowReads "Writes Follow Reads" Reordered;
-    FencingTokensGrow "Fencing Tokens Grow" Reordered;
-    FencedWrites "Fenced Writes" Reordered;
-    ReorderedAppends "reordered-appends" Reordered;
-    Convergence "Convergence" Diverged;
-    InconsistentOffset "Inconsistent Offset" Diverged;
-    IncompatibleOrder "incompatible-order" Diverged;
-    Total "Total" Unisolated;
-    NoOverdraft "No Overdraft" Unisolated;
-    LongFork "Long Fork" Unisolated;
-    Internal "internal" Unisolated;
-    LostUpdate "lost-update" Unisolated;
-    CyclicVersions "cyclic-versions" Unisolated;
-    G0 "G0" Unisolated;
-    G1b "G1b" Unisolated;
-    G1c "G1c" Unisolated;
-    GSingle "G-single" Unisolated;
-    GNonadjacent "G-nonadjacent" Unisolated;
-    G2Item "G2-item" Unisolated;
-    GSinglePredicate "G-single-predicate" Unisolated;
-    GNonadjacentPredicate "G-nonadjacent-predicate" Unisolated;
-    G2 "G2" Unisolated;
-    NonMonotonicView "non-monotonic-view" Unisolated;
-    FracturedRead "fractured-read" Unisolated;
-    NoOrder "no-order" Unisolated;
-    UndeliveredChange "Undelivered Change";
-    Availability "Availability";
+    Guarantee {
+        Linearizability "Linearizability" Missed;
+        SequentialConsistency "Sequential Consistency" Missed;
+        MonotonicReads "Monotonic Reads" Missed;
+        ReadYourWrites "Read Your Writes" Missed;
+        CommittedOffset "Committed Offset" Missed;
+        HeldUntilReleased "Held until Released" Missed;
+        Echo "Echo" Invented;
+        UniqueIds "Unique Ids" Duplicated;
+        FirstInFirstOut "First In First Out" Reordered;
+        OrderOfOffsets "Order of Offsets" Reordered;
+        MonotonicWrites "Monotonic Writes" Reordered;
+        WritesFollowReads "Writes Follow Reads" Reordered;
+        FencingTokensGrow "Fencing Tokens Grow" Reordered;
+        FencedWrites "Fenced Writes" Reordered;
+        Convergence "Convergence" Diverged;
+        Total "Total" Unisolated;
+        NoOverdraft "No Overdraft" Unisolated;
+        Availability "Availability";
+    }
+    Anomaly {
+        LostCommit "Lost Commit" Lost;
+        LostWrite "Lost Write" Lost;
+        LostElement "Lost Element" Lost;
+        LostAddition "Lost Addition" Lost;
+        LostMessage "Lost Message" Lost;
+        LostJob "Lost Job" Lost;
+        UndeliveredElement "Undelivered Element" Missed;
+        SkippedMessage "Skipped Message" Missed;
+        StaleRead "stale-read" Missed;
+        ImpossibleValue "Impossible Value" Invented;
+        UnexpectedElement "Unexpected Element" Invented;
+        GarbageRead "garbage-read" Invented;
+        FutureRead "future-read" Invented;
+        PredicateMismatch "predicate-mismatch" Invented;
+        G1a "G1a" Aborted;
+        DirtyUpdate "dirty-update" Aborted;
+        ExtraTransfer "Extra Transfer" Duplicated;
+        DuplicatedElement "Duplicated Element" Duplicated;
+        DuplicatedMessage "Duplicated Message" Duplicated;
+        DuplicateElements "duplicate-elements" Duplicated;
+        DuplicateDeletion "duplicate-deletion" Duplicated;
+        ReorderedAppends "reordered-appends" Reordered;
+        InconsistentOffset "Inconsistent Offset" Diverged;
+        IncompatibleOrder "incompatible-order" Diverged;
+        LongFork "Long Fork" Unisolated;
+        Internal "internal" Unisolated;
+        LostUpdate "lost-update" Unisolated;
+        CyclicVersions "cyclic-versions" Unisolated;
+        G0 "G0" Unisolated;
+        G1b "G1b" Unisolated;
+        G1c "G1c" Unisolated;
+        GSingle "G-single" Unisolated;
+        GNonadjacent "G-nonadjacent" Unisolated;
+        G2Item "G2-item" Unisolated;
+        GSinglePredicate "G-single-predicate" Unisolated;
+        GNonadjacentPredicate "G-nonadjacent-predicate" Unisolated;
+        G2 "G2" Unisolated;
+        NonMonotonicView "non-monotonic-view" Unisolated;
+        FracturedRead "fractured-read" Unisolated;
+        NoOrder "no-order" Unisolated;
+        UndeliveredChange "Undelivered Change";
+        SkippedChange "Skipped Change";
+        RepeatedChange "Repeated Change";
+        InconsistentPosition "Inconsistent Position";
+        BrokenLease "Broken Lease";
+        EndlessLease "Endless Lease";
+        WriteCycle "Write Cycle (G0)";
+    }
 }
 
 impl Violation {

@@ -12,7 +12,7 @@ use crate::{
     text::{at, clip, from_here, plural},
     timeline::Evidence,
     verdict::{self, reason_of},
-    violations::{failed_program, title, violations},
+    violations::{failed_program, statement, title, violations},
     wrap::{COLUMNS, beside},
 };
 use std::{collections::BTreeSet, path::Path};
@@ -107,7 +107,7 @@ fn accusation(violation: &Violation) -> String {
     match failed_program(&violation.property) {
         Some(_) if violation.property == whitewater_engine::runner::PROCESS_LIVENESS => violation.summary.clone(),
         Some(program) => format!("{program} failed{time}"),
-        None => format!("{} violated{time}", violation.property),
+        None => format!("{}{time}", statement(&violation.property)),
     }
 }
 

@@ -2,7 +2,7 @@
 
 use whitewater_engine::runner::PROCESS_LIVENESS;
 use whitewater_model::{
-    checker::{Results, Violation, judge::is_gate},
+    checker::{Results, Violation, judge::is_gate, property::Naming},
     test::Commands,
 };
 
@@ -27,10 +27,35 @@ pub fn title(property: &str) -> String {
     failed_program(property).map_or_else(|| property.to_owned(), |program| format!("{program} failed"))
 }
 
+/// Returns a statement such as `Linearizability violated` or `G2 found`.
+pub(crate) fn statement(property: &str) -> String {
+    format!("{property} {}", verb(property))
+}
+
+pub(crate) fn verb(property: &str) -> &'static str {
+    match Naming::of(property) {
+        Naming::Guarantee => "violated",
+        Naming::Anomaly => "found",
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use whitewater_model::checker::{CheckResult, Witness};
+
+    #[test]
+    fn a_guarantee_is_violated_and_an_anomaly_is_found() {
+        let said = ["Linearizability", "Election Safety", "Lost Write", "G2", "G-single-realtime"].map(statement);
+        let expected = [
+            "Linearizability violated",
+            "Election Safety violated",
+            "Lost Write found",
+            "G2 found",
+            "G-single-realtime found",
+        ];
+        assert_eq!(said, expected);
+    }
 
     #[test]
     fn the_earliest_comes_first_whoever_found_it_and_gates_last() {

@@ -182,7 +182,7 @@ fn repeatable_read_of_postgres_is_snapshot_isolation_and_not_serializable() {
     let output = run_once(&format!("{test} --consistency serializable"), &out);
     assert_exit(&output, 1);
     assert_eq!(results(&latest(&out))["checkers"]["transactions"]["verdict"], "invalid");
-    assert!(stdout(&output).contains("G2-item violated"), "{}", stdout(&output));
+    assert!(stdout(&output).contains("G2-item found"), "{}", stdout(&output));
 }
 
 #[test]

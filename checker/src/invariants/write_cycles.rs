@@ -8,6 +8,7 @@ use crate::{
     Budget, CheckResult, Checker, Record, Rounds, Violation, WitnessOperation,
     history::{Invocation, Operation, Outcome},
     promise::Ending,
+    property::Property,
 };
 use rustc_hash::FxHashMap;
 use serde_json::{Value, json};
@@ -41,7 +42,7 @@ fn steps<'a>(transaction: &'a Value, function: &'a str) -> impl Iterator<Item = 
 
 impl WriteCycles {
     pub const NAME: &str = "write-cycles";
-    pub const PROPERTY: &str = "Write Cycle (G0)";
+    pub const PROPERTY: &str = Property::WriteCycle.name();
 
     /// Returns the number of last values, and a cycle of each node that has one, with whether it came after the time for
     /// recovery.

@@ -12,7 +12,7 @@ use super::{
 use crate::{
     text::{at, clip, count, plural},
     verdict,
-    violations::failed_program,
+    violations::{failed_program, verb},
     wrap::{COLUMNS, wrap},
 };
 use std::collections::BTreeSet;
@@ -148,7 +148,7 @@ fn violation(violation: &ExplainedViolation, labels: &NodeLabels) -> Vec<String>
     let key = violation.key.as_ref().map(|key| format!(", on {key}")).unwrap_or_default();
     let mut lines = match failed_program(&violation.property) {
         Some(program) => row("failed", &format!("{program}{time}"), 1),
-        None => row("violated", &format!("{}{time}{key}", violation.property), 1),
+        None => row(verb(&violation.property), &format!("{}{time}{key}", violation.property), 1),
     };
     lines.extend(row("", &labels.apply(&violation.summary), 5));
     let said = violation.said.iter().zip(["output"].into_iter().chain(std::iter::repeat("")));

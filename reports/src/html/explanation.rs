@@ -6,7 +6,7 @@ use crate::{
         CauseRow, ExplainedViolation, Explanation, Outage, Proof, describe, describe_fault, needless, no_faults,
     },
     text::{at, clip},
-    violations::failed_program,
+    violations::{failed_program, verb},
     wrap::options,
 };
 use maud::{Markup, html};
@@ -43,17 +43,22 @@ pub fn rows(explanation: &Explanation) -> Markup {
 pub fn causes(explanation: &Explanation) -> Markup {
     html! {
         @for CauseRow { name, text, is_cause } in explanation.cause_rows() {
-            dt { @if let Some((first, rest)) = name.split_at_checked(1) { (first.to_uppercase()) (rest) } }
+            (term(name))
             @let text = &explanation.labels.apply(text);
             dd { @if is_cause { strong { (prose(text)) } } @else { (prose(text)) } }
         }
     }
 }
 
+/// Begins a row with the label that the terminal has for it.
+fn term(label: &str) -> Markup {
+    html! { dt { @if let Some((first, rest)) = label.split_at_checked(1) { (first.to_uppercase()) (rest) } } }
+}
+
 fn violation(violation: &ExplainedViolation) -> Markup {
     html! {
         @let program = failed_program(&violation.property);
-        dt { @if program.is_some() { "Failed" } @else { "Violated" } }
+        (term(if program.is_some() { "failed" } else { verb(&violation.property) }))
         dd { a href={ "#" (anchor(0)) } { (program.unwrap_or(&violation.property))
             @if let Some(time) = violation.time { ", at " (at(time)) } }
             @if let Some(key) = &violation.key { ", on " code { (clip(key, KEY)) } } }

@@ -10,6 +10,7 @@ use crate::{
     palette::{self, BAD, Color, GRID, INK, MUTED, PAPER},
     run::Run,
     timeline::{Arrow, BAR, Bar, Evidence, Timeline},
+    violations::statement,
 };
 use std::path::Path;
 use whitewater_model::{
@@ -66,7 +67,7 @@ fn title(violation: &Violation, evidence: Evidence) -> String {
         Witness::Operations { minimal: true, .. } => "that cannot be ordered, all of them needed",
         _ => "that cannot be ordered",
     };
-    format!("{} violated: {} {ending}", violation.property, evidence.counted())
+    format!("{}: {} {ending}", statement(&violation.property), evidence.counted())
 }
 
 fn caption(canvas: &Canvas, violation: &Violation, top: f64, start: &str) -> Drawn {

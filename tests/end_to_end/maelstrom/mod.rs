@@ -67,8 +67,8 @@ fn every_node_has_to_end_with_every_element_and_addition() {
             assert!(said.contains("answered without it") && said.contains("a fault that"), "{said}");
             assert!(!said.contains("not lost") && !said.contains("maelstrom replay"), "{said}");
         });
-        scope.spawn(|| right_and_wrong("g-set", CUT, &[("twice", "Duplicated Element violated")]));
-        scope.spawn(|| right_and_wrong("g-counter", CUT, &[("no-retries", "Lost Addition violated")]));
+        scope.spawn(|| right_and_wrong("g-set", CUT, &[("twice", "Duplicated Element found")]));
+        scope.spawn(|| right_and_wrong("g-counter", CUT, &[("no-retries", "Lost Addition found")]));
         scope.spawn(|| right_and_wrong("pn-counter", CUT, &[("unsigned", "✗ eventual-consistency")]));
     });
 }
@@ -76,7 +76,7 @@ fn every_node_has_to_end_with_every_element_and_addition() {
 #[test]
 #[ignore = "needs Python"]
 fn offsets_and_write_cycles_are_checked() {
-    let flaws = [("blind", "Inconsistent Offset violated"), ("ahead", "Committed Offset is stricter than Maelstrom")];
+    let flaws = [("blind", "Inconsistent Offset found"), ("ahead", "Committed Offset is stricter than Maelstrom")];
     right_and_wrong("kafka", "--rate 100 --concurrency 2n --wait 0", &flaws);
     let weak = "--node-count 1 --concurrency 4 --rate 100 --consistency-models read-uncommitted";
     right_and_wrong("txn-rw-register", weak, &[("unlocked", "Write Cycle (G0) is stricter than Maelstrom")]);
@@ -106,7 +106,7 @@ fn what_maelstrom_fails_fails_without_a_note_and_what_it_passes_has_one() {
         }
         scope.spawn(|| test("txn-list-append", "whole-list", "", 2, &["writes differ", "stricter than Maelstrom"]));
         scope.spawn(|| test("broadcast", "texts", "--wait 0", 1, &["as a text"]));
-        scope.spawn(|| test("kafka", "exact", "--wait 0", 1, &["Lost Message violated"]));
+        scope.spawn(|| test("kafka", "exact", "--wait 0", 1, &["Lost Message found"]));
     });
 }
 
@@ -116,7 +116,7 @@ fn the_nodes_get_no_request_and_no_path_that_maelstrom_would_not_send() {
     thread::scope(|scope| {
         scope.spawn(|| test("unique-ids", "numbered", "", 0, &[]));
         // Of ten nodes, some have had no read since the last addition.
-        scope.spawn(|| test("g-counter", "behind", "--node-count 10 --time-limit 2", 1, &["Lost Addition violated"]));
+        scope.spawn(|| test("g-counter", "behind", "--node-count 10 --time-limit 2", 1, &["Lost Addition found"]));
         let (folder, node) = (crate::folder(), whitewater_model::shell::quote(NODE));
         fs::write(folder.path().join("lin-kv"), "").expect("a file");
         let said =

@@ -5,6 +5,7 @@ use super::{
     rules::{Judged, sighting, violation},
     stream::{Change, Item, Stream, Watch},
 };
+use crate::property::Property;
 use rustc_hash::{FxHashMap, FxHashSet};
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -93,7 +94,11 @@ pub fn positions<'a>(stream: &'a Stream<'a>) -> Judged<Positions<'a>> {
         let first = *positions.entry(position).or_insert(batch);
         if let Some(what) = batch.contradiction(first) {
             let proof = vec![sighting(first.watch, position), sighting(batch.watch, position)];
-            return Err(violation("Inconsistent Position", format!("{what} at position {position}"), proof));
+            return Err(violation(
+                Property::InconsistentPosition.name(),
+                format!("{what} at position {position}"),
+                proof,
+            ));
         }
     }
     Ok(positions)

@@ -7,11 +7,12 @@ use super::{
 use crate::{
     IMPOSSIBLE_VALUE, Violation, WitnessOperation,
     history::{EventIndex, Operation, merged},
+    property::Property,
 };
 use rustc_hash::FxHashMap;
 
-pub const SKIPPED: &str = "Skipped Change";
-const REPEATED: &str = "Repeated Change";
+pub const SKIPPED: &str = Property::SkippedChange.name();
+const REPEATED: &str = Property::RepeatedChange.name();
 
 pub type Judged<T = ()> = Result<T, Box<Violation>>;
 

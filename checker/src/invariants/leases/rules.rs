@@ -6,6 +6,7 @@ use crate::{
     history::{Operation, Outcome},
     invariants::{Patience, patience::WrongClocks},
     promise::Ending,
+    property::Property,
     text::time,
     values::value_text,
 };
@@ -71,7 +72,7 @@ impl Key<'_> {
         let summary =
             format!("holder {holder} had a lease on `{}` until {until}, but by {}, {what}", self.name, time(at));
         let operations = lease.first.into_iter().chain([lease.until.1]).chain(against);
-        Violation { time: Some(at), ..self.violation("Broken Lease", summary, operations) }
+        Violation { time: Some(at), ..self.violation(Property::BrokenLease.name(), summary, operations) }
     }
 
     /// Counts the grants that were refused although a read had shown the end of each lease that had begun. That is safe, and some
@@ -113,7 +114,7 @@ impl Key<'_> {
             time(last.call_time),
             time(first.call_time),
         );
-        Some(self.violation("Endless Lease", summary, [lease.grant, first, last].into_iter()))
+        Some(self.violation(Property::EndlessLease.name(), summary, [lease.grant, first, last].into_iter()))
     }
 
     fn violation<'a>(&self, property: &str, summary: String, proof: impl Iterator<Item = &'a Operation>) -> Violation {
