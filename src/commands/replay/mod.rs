@@ -83,7 +83,7 @@ pub fn run(options: &ReplayOptions) -> Result<Exit, Failure> {
         if is_same && !options.packed && outcome.exit == Exit::Valid {
             before.iter().filter(|before| !before.bugs.is_empty()).for_each(|before| print(&before.passing(results)));
         }
-        print(&format!("{number} of {}: {}", options.times, reports::verdict_line(results, &folder)));
+        print(&format!("run {number} of {}: {}", options.times, reports::verdict_line(results, &folder)));
         results.warnings.iter().for_each(|warning| eprint!("{}", beside("warning: ", warning)));
         if !options.packed {
             remember_violation(outcome.exit);

@@ -33,7 +33,7 @@ fn the_counter_fails_is_repaired_and_passes() {
     assert!(found.lines().count() <= 24, "{found}");
     reader.run("", &[0], &["eventually_check.py at ", "lost the", "What happened"]);
     reader.run("", &[1], &[EXACT]);
-    reader.run("", &[0], &["the same faults now pass", "NOT EXACT", "1 of 1: VALID"]);
+    reader.run("", &[0], &["the same faults now pass", "NOT EXACT", "run 1 of 1: VALID"]);
     // On a slow machine, the budget may be too short to prove anything.
     reader.run("", &[0, 4], &[]);
     reader.run("", &[1], &[EXACT]);
