@@ -77,6 +77,19 @@ serve(lambda it: error(11, 'no route') if it['type'] == 'add' and refuses else s
 }
 
 #[test]
+#[ignore = "needs a sandbox and Python"]
+fn conflicts_before_the_first_fault_do_not_excuse_a_node_that_stops_serving() {
+    let server = "store, is_stuck, count = through_n1(on_disk()), is_restarted(), iter(range(1, 10**9))
+def answer(request):
+    is_refused = request['type'] == 'add' and (is_stuck or next(count) % 10 == 0)
+    return error(11, 'locked') if is_refused else store(request)
+serve(answer)";
+    let system = SmallSystem::new(server).faults(&[&KILL.replace("n1", "n2")]);
+    let said = system.simulate(&format!("{OPTIONS} --workload set --nodes 2 --rate 200"), 3);
+    assert!(said.contains("the operation `add` at n2 did not work again"), "{said}");
+}
+
+#[test]
 #[ignore = "needs a sandbox"]
 fn a_success_counts_only_after_the_last_fault_and_with_the_usual_tests() {
     let slow = "[ ! -e /tmp/broken ] || { echo Refused; exit 1; }; sleep 3";

@@ -25,6 +25,9 @@ use tokio::time::{sleep, timeout};
 
 /// Fewer failures in a row may be chance: conflicts, or requests to a follower.
 const FAILURES_MIN: usize = 10;
+/// Two nodes that each own half of the keys both serve this share of so many requests in fewer than 1 of 2,000 runs.
+const SERVED_SHARE_MIN: f64 = 0.75;
+const SAMPLE_MIN: usize = 20;
 /// So many refusals without an error show that the function works. Earlier clients may rightly hold all locks.
 const MISMATCHES_MIN: usize = 50;
 /// In operations per second. At the rate of the test, a rare kind of operation might never reach the leader.
@@ -82,12 +85,29 @@ fn tallies(operations: &[Operation], demands: &Demands) -> BTreeMap<Ability, Tal
     tallies
 }
 
-/// Returns whether several nodes served a function before the first fault, and none refused anything. Then it needs no leader.
+/// Returns whether several nodes served a function side by side before the first fault. Then it needs no leader.
 fn worked_at_each_node(function: &str, only_reads: bool, history: &[Operation], first_fault: u64) -> bool {
     let early = history.iter().filter(|it| it.end_time.is_some_and(|end| end < first_fault));
-    let own = early.clone().filter(|it| it.f == function && it.only_reads() == only_reads);
-    let nodes = BTreeSet::from_iter(own.map(|it| &it.node));
-    nodes.len() > 1 && early.clone().count() >= FAILURES_MIN && early.clone().all(is_served)
+    let own = Vec::from_iter(early.clone().filter(|it| it.f == function && it.only_reads() == only_reads));
+    let nodes = BTreeSet::from_iter(own.iter().map(|it| &it.node));
+    let has_no_errors = early.clone().count() >= FAILURES_MIN && early.clone().all(is_served);
+    let answers = Vec::from_iter(own.iter().map(|it| (it.node.as_deref(), is_served(it))));
+    nodes.len() > 1 && (has_no_errors || are_errors_incidental(&answers))
+}
+
+/// Returns whether errors, such as conflicts, cannot mean that a node leaves requests to another one. `answers` has the node of
+/// each request in the order of the calls, and whether it was served.
+///
+/// If each key has one owner, the shares that the nodes serve add up to one. If the leader changes, they serve in turn.
+fn are_errors_incidental(answers: &[(Option<&str>, bool)]) -> bool {
+    let serves_most = |node: &Option<&str>| {
+        let tries = answers.iter().filter(|(asked, _)| asked == node);
+        let (served, all) = (tries.clone().filter(|(_, is_served)| *is_served).count(), tries.count());
+        all >= SAMPLE_MIN && served as f64 >= SERVED_SHARE_MIN * all as f64
+    };
+    let mut turns = Vec::from_iter(answers.iter().filter(|(_, is_served)| *is_served).map(|(node, _)| *node));
+    turns.dedup();
+    turns.len() >= SAMPLE_MIN && BTreeSet::from_iter(answers.iter().map(|(node, _)| *node)).iter().all(serves_most)
 }
 
 /// Returns the operations that have stopped working, each with its last error.
@@ -250,5 +270,23 @@ impl Generator for Hurried {
 
     fn complete(&mut self, completion: &Event) {
         self.0.complete(completion);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn conflicts_are_incidental_but_the_refusals_of_followers_and_of_other_shards_are_not() {
+        let in_turn = |is_served: fn(usize) -> bool| {
+            are_errors_incidental(&Vec::from_iter((0..200).map(|at| (Some(["n1", "n2"][at % 2]), is_served(at)))))
+        };
+        assert!(in_turn(|at| at % 7 != 0), "conflicts");
+        assert!(!in_turn(|at| at % 2 == 0), "a follower");
+        assert!(!in_turn(|at| at % 4 < 2), "two shards");
+        // Requests to a follower time out, so they are few.
+        let led_by = |leader, follower| [vec![(Some(leader), true); 100], vec![(Some(follower), false)]].concat();
+        assert!(!are_errors_incidental(&[led_by("n1", "n2"), led_by("n2", "n1")].concat()), "a new leader");
     }
 }
