@@ -85,12 +85,14 @@ impl Crash {
     }
 
     /// Returns `None` if no data was lost before the violation, and none of its nodes had a restart or a disk fault.
+    /// `followed_loss` has the node and the time at which a disk has lost the ID that the violation names.
     pub(super) fn of(
         run: &Run,
         records: &Records,
         violation: &Violation,
         explained: &ExplainedViolation,
         accusation: Option<&Accusation>,
+        followed_loss: Option<&(String, u64)>,
     ) -> Option<Crash> {
         let investigation =
             read_json::<Investigation>(&run.dir.cause()).ok().filter(|it| Some(&it.subject) == accusation);
@@ -104,8 +106,11 @@ impl Crash {
         let losers =
             Vec::from_iter(nodes.filter(|node| NodeRecords::read(run, records, node).has_loss(explained.time)));
         let has_loss = !losers.is_empty();
+        let has_ended = explained.node.as_ref().is_some_and(|node| node.has_ended);
+        let followed_loss = followed_loss.filter(|_| suspect.is_none() && !has_ended);
+        let first = followed_loss.map(|(node, _)| node.as_str());
         let (node, incidents) =
-            accused(run, violation, explained, suspect).into_iter().chain(losers).find_map(|node| {
+            first.into_iter().chain(accused(run, violation, explained, suspect)).chain(losers).find_map(|node| {
                 let node = NodeRecords::read(run, records, node);
                 let mut incidents = node.incidents(explained);
                 incidents.retain(|incident| {
@@ -116,7 +121,11 @@ impl Crash {
             })?;
         let proof = suspect.and_then(|suspect| suspect.violation.as_ref()).unwrap_or(violation);
         let promises = node.promises(proof);
-        let focus = focus(&incidents, suspect, &promises);
+        let has_lost_it = |incident: &Incident| {
+            let time = incident.loss_time.map(|time| node.time(time));
+            followed_loss.is_some_and(|(loser, loss_time)| loser == node.node && time == Some(*loss_time))
+        };
+        let focus = incidents.iter().position(has_lost_it).unwrap_or_else(|| focus(&incidents, suspect, &promises));
         let mut steps = node.steps(&incidents[focus], suspect, promises);
         // The fault of a disk may outlast the violation.
         let is_late =
@@ -142,7 +151,6 @@ impl Crash {
         if proof.summary != violation.summary {
             hints.push(format!("With only the cause lost, a replay has this violation: {}.", proof.summary));
         }
-        let has_ended = explained.node.as_ref().is_some_and(|node| node.has_ended);
         let last_step = || node.last_step(&incidents[focus], &steps).filter(|_| explained.cause.is_none() || has_ended);
         let loser = proved.map(|suspect| NodeRecords::read(run, records, &suspect.node));
         Some(Crash {

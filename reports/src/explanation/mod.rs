@@ -220,7 +220,8 @@ impl Explanation {
             explained.faults.iter_mut().for_each(|fault| fault.add_leader(records));
             // A request that was executed twice has nothing to do with what a restart has left in the files.
             if !self.timeline.as_ref().is_some_and(Paths::has_repeat) {
-                self.crash = Crash::of(run, records, violation, &explained, accusation);
+                let loss = self.timeline.as_ref().and_then(|it| it.thread.as_ref()?.disk_loss.as_ref());
+                self.crash = Crash::of(run, records, violation, &explained, accusation, loss);
             }
             if let Some(crash) = self.crash.as_ref().filter(|it| self.needed.is_some() || it.replays.is_some()) {
                 explained.put_first(records, crash);

@@ -1,6 +1,6 @@
 //! `explain` follows the ID that a failure names, and its capture has the packets that were sent.
 
-use super::{LOST, OPTIONS, WORKER, application, assert_has, at_message};
+use super::{LOST, OPTIONS, POWER, WORKER, application, assert_has, at_message};
 use crate::{small_system::SmallSystem, stdout};
 use std::{fs::File, process::Command};
 
@@ -29,6 +29,21 @@ fn the_story_has_the_job_that_the_failure_names_and_only_its_fault() {
         &["What happened to `job 3`", "which did not read it", "[repeated] n2 (worker) sent `ADD 3` to n1 (database)"],
     );
     assert!(said.matches("FAULT").count() == 1 && !said.contains("`ADD 8") && !said.contains("`ADD 13"), "{said}");
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn the_story_has_the_power_failure_that_lost_the_job_and_not_a_later_one() {
+    let driver = "connect; ask ADD job-17; sleep 2; connect; ask ADD job-28; sleep 1";
+    let check = "connect; ask COUNT ADD job-17; [ $REPLY = 1 ] || { echo job-17 is lost; exit 1; }";
+    let system = application("", &[("singleton_driver_a", driver), ("eventually_a", check)], "")
+        .replace("system.toml", "dependency = true,", "")
+        .faults(&[&format!("{POWER}, sync = 0"), &format!("{}, sync = 0", POWER.replace("1100ms", "2500ms"))]);
+    system.simulate(OPTIONS, 1);
+    let said = story(&system);
+    let (steps, _) = said.split_once("eventually_a failed: job-17 is lost").expect("the last step");
+    assert_has(steps, &["sent `ADD job-17`", "wrote it to log", "lost the write"]);
+    assert_eq!(steps.matches("FAULT").count(), 1, "{said}");
 }
 
 #[test]

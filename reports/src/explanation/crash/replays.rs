@@ -12,6 +12,8 @@ use whitewater_model::{
 
 /// The greatest number of changes that the text names.
 const NAMED_MAX: usize = 2;
+const MAY_BE_TIMING: &str =
+    "No cause is proved. The violation is gone in a replay that keeps the lost data, but the timing may have done that";
 const HEADLINE_LETTERS: usize = 140;
 
 #[derive(Clone, Debug, Serialize)]
@@ -50,9 +52,9 @@ impl NodeRecords<'_> {
                 cause_text = Some(self.name(suspect, &cause) + &limit.unwrap_or_default());
                 self.proof(suspect)
             }
+            Conclusion::Suspect(suspect) if suspect.pairs == 0 => format!("{MAY_BE_TIMING}."),
             Conclusion::Suspect(suspect) => format!(
-                "No cause is proved. The violation is gone in a replay that keeps the lost data, but the timing may \
-                 have done that: with the likeliest changes of {} lost again, it came back in {} of {}.",
+                "{MAY_BE_TIMING}: with the likeliest changes of {} lost again, it came back in {} of {}.",
                 suspect.node,
                 suspect.shown,
                 plural(suspect.pairs as u64, "replay", "replays")

@@ -256,16 +256,24 @@ impl Inquiry {
             nearby: if self.strings.is_empty() { nearby.finish(&parties) } else { Vec::new() },
             ..Paths::default()
         };
-        let in_files =
-            || clues.iter().zip(&clue_trails).find_map(|(clue, trail)| stored::follow(clue, trail, &scene, replay));
-        self.add_calls(&traffic, in_files, &scene, &mut answer);
+        let mut in_files = clues.iter().zip(&clue_trails);
+        let with_files = |of_messages: Option<Thread>| {
+            let Some(mut thread) = of_messages else {
+                return in_files.find_map(|(clue, trail)| stored::follow(clue, trail, &scene, replay));
+            };
+            if let Some((_, trail)) = in_files.find(|(clue, _)| **clue == thread.clue) {
+                stored::add_disk_loss(&mut thread, trail, &scene);
+            }
+            Some(thread)
+        };
+        self.add_calls(&traffic, with_files, &scene, &mut answer);
         Ok(answer)
     }
 
     fn add_calls(
         &self,
         traffic: &Traffic,
-        in_files: impl FnOnce() -> Option<Thread>,
+        with_files: impl FnOnce(Option<Thread>) -> Option<Thread>,
         scene: &Scene,
         answer: &mut Paths,
     ) {
@@ -280,7 +288,7 @@ impl Inquiry {
             let last = scene.case.witness.last().and_then(|it| scene.records.operation(it));
             clues.extend(last.and_then(|it| it.output.as_u64().or(it.output[1].as_u64())).map(Clue::of_value));
             let calls = without_check(&accusation, traffic.calls(), scene);
-            answer.thread = clues.iter().find_map(|clue| Thread::follow(clue, &calls, scene)).or_else(in_files);
+            answer.thread = with_files(clues.iter().find_map(|clue| Thread::follow(clue, &calls, scene)));
             if let Some(thread) = answer.thread.as_mut().filter(|_| !is_node && scene.case.witness.is_empty()) {
                 let output = self.violation.iter().flat_map(|it| it.explanation.iter().rev());
                 let other = output

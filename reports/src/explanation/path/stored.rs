@@ -5,7 +5,7 @@ use super::{
     inquiry::{Scene, sources},
     steps::Steps,
     subject::Subject,
-    trail::Trail,
+    trail::{Sighting, Trail},
 };
 use whitewater_model::store::RunDir;
 
@@ -26,12 +26,12 @@ pub(super) fn is_whole(clue: &Clue, neighbours: [Option<u8>; 2]) -> bool {
 /// Returns `None` if no program has written the ID to a file.
 pub(super) fn follow(clue: &Clue, trail: &Trail, scene: &Scene, replay: &RunDir) -> Option<Thread> {
     let first_write = trail.copies.first()?.seen.time;
-    let has_disk_loss = trail.losses().any(|(.., removal)| removal.is_by_disk());
+    let disk_loss = first_disk_loss(trail).map(|(_, loss)| (scene.label(loss).name, loss.time));
     let mut all = Steps::of(scene, &Subject::of_string(&clue.text), trail);
     all.steps.retain(|(step, _)| match step.kind {
         Kind::Write | Kind::Loss => true,
         Kind::Read => step.time > first_write,
-        Kind::Sync => has_disk_loss,
+        Kind::Sync => disk_loss.is_some(),
         _ => false,
     });
     let count = all.steps.len();
@@ -43,7 +43,28 @@ pub(super) fn follow(clue: &Clue, trail: &Trail, scene: &Scene, replay: &RunDir)
     }
     let sources = sources(replay, steps.iter().map(|(_, stack)| *stack));
     let with_source = |(step, stack)| PathStep { source: sources.get(&stack).cloned().unwrap_or_default(), ..step };
-    Some(Thread { clue: clue.clone(), steps: steps.into_iter().map(with_source).collect(), faults: Vec::new(), notes })
+    let steps = steps.into_iter().map(with_source).collect();
+    Some(Thread { clue: clue.clone(), steps, faults: Vec::new(), disk_loss, notes })
+}
+
+/// Adds to a thread of messages the first write of its ID that a disk has lost, with that loss and its fault.
+pub(super) fn add_disk_loss(thread: &mut Thread, trail: &Trail, scene: &Scene) {
+    let Some((write, loss)) = first_disk_loss(trail) else { return };
+    let node = scene.label(loss).name;
+    let all = Steps::of(scene, &Subject::of_string(&thread.clue.text), trail).steps;
+    for (kind, time) in [(Kind::Write, write.time), (Kind::Loss, loss.time)] {
+        let is_it = |step: &&PathStep| (step.kind, step.time) == (kind, time) && step.from.as_ref() == Some(&node);
+        thread.steps.extend(all.iter().map(|(step, _)| step).find(is_it).cloned());
+    }
+    let fault = scene.records.killer(&node, loss.time).map(|fault| fault.id);
+    thread.faults.extend(fault.filter(|id| !thread.faults.contains(id)));
+    thread.disk_loss = Some((node, loss.time));
+}
+
+/// Returns the write and its loss.
+fn first_disk_loss(trail: &Trail) -> Option<(&Sighting, &Sighting)> {
+    let losses = trail.losses().filter(|(.., removal)| removal.is_by_disk());
+    losses.map(|(copy, loss, _)| (&copy.seen, loss)).min_by_key(|(_, loss)| loss.time)
 }
 
 #[cfg(test)]

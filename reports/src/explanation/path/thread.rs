@@ -27,8 +27,11 @@ const VALUES_MIN: usize = 3;
 pub struct Thread {
     pub clue: Clue,
     pub steps: Vec<PathStep>,
-    /// The faults that have hit one of its messages, or a process that was working on it.
+    /// The faults that have hit one of its messages or a process that was working on it, or have lost it in a file.
     pub faults: Vec<u64>,
+    /// The first node whose disk has lost a write of the ID, and the time of that loss.
+    #[serde(default)]
+    pub disk_loss: Option<(String, u64)>,
     pub notes: Vec<String>,
 }
 
@@ -232,7 +235,7 @@ impl Thread {
         }
         let steps =
             shown.iter().take(CALLS_MAX).flat_map(|(call, is_repeat)| call.steps(scene, Some(clue), *is_repeat));
-        Some(Thread { clue: clue.clone(), steps: steps.collect(), faults, notes })
+        Some(Thread { clue: clue.clone(), steps: steps.collect(), faults, disk_loss: None, notes })
     }
 }
 
