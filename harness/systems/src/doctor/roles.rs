@@ -31,7 +31,10 @@ pub async fn advice(
     if own.is_empty() && test.commands.is_none() {
         return lines;
     }
-    for role in servers.iter().filter(|role| !system.spec().role(Some(role)).is_dependency) {
+    let tested = Vec::from_iter(servers.iter().filter(|role| !system.spec().role(Some(role)).is_dependency));
+    // Beside dependencies, the last other role is the one that the user means to test.
+    let is_last = own.is_empty() && tested.len() == 1 && servers.len() > 1;
+    for role in tested.into_iter().filter(|_| !is_last) {
         let program = system.capabilities().user_programs.installed_server(role).unwrap_or_default();
         lines.push(format!(
             "note     role {role}: if you only use {program}, set `dependency = true`, so that a search tests your code"
