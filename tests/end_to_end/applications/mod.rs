@@ -166,7 +166,9 @@ fn a_dependency_keeps_its_files_and_a_worker_is_left_waiting() {
         [("singleton_driver_a", "connect; ask ADD"), ("eventually_a", "connect; ask COUNT ADD; [ $REPLY = 1 ]")];
     let worker = "until connect; do sleep 0.1; done; echo up; ask WAIT; read -r <&3";
     let system = application(WORKER, &scripts, worker).faults(&[POWER]);
-    system.simulate(OPTIONS, 0);
+    let said = system.simulate(OPTIONS, 0);
+    assert_has(&said, &["database is a dependency, so it kept its unsynced data"]);
+    assert!(!said.contains("had synced everything"), "{said}");
     let system = system.replace("system.toml", "dependency = true,", "");
     system.simulate(OPTIONS, 1);
     assert_has(

@@ -131,7 +131,8 @@ fn a_power_failure_reaches_each_volume() {
     let fault = "nemesis = 'power', nodes = ['n1'], start = '1s', duration = '500ms', kind = 'whole', sync = 0";
     stack.write("project/faults.toml", &format!("version = 1\nfaults = [{{ {fault} }}]"));
     for mode in MODES {
-        stack.test(&format!("--commands commands --schedule faults.toml --time-limit 3s {mode}"), 0);
+        let said = stack.test(&format!("--commands commands --schedule faults.toml --time-limit 3s {mode}"), 0);
+        assert!(said.contains("could not lose what store wrote outside of its volumes, such as /layer"), "{said}");
         assert_eq!(
             stack.output_of("n1"),
             "start: filled given\nstart: filled /one/synced given /two/synced /layer\n",

@@ -8,9 +8,13 @@ use crate::{
     view::{self, Viewer},
     world::{ProcessState, WorldError, sandbox},
 };
-use std::{collections::BTreeMap, io};
+use std::{collections::BTreeMap, io, path::PathBuf};
 
 impl Cluster {
+    pub(crate) fn file_outside_volumes(&self, node: &str) -> io::Result<Option<PathBuf>> {
+        sandbox::file_outside_volumes(node, self.spec(node).client.ip())
+    }
+
     /// Makes the data directory ready for a start of its node.
     pub(super) fn prepare_data(&self, NodeSpec { name, data, client, .. }: &NodeSpec) -> Result<(), WorldError> {
         // The disk may have to be mounted anew, so nothing may use it.

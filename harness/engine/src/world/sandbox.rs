@@ -7,7 +7,7 @@ pub use whitewater_machine::world::sandbox::{
 };
 pub(crate) use whitewater_machine::world::sandbox::{
     ROOTS,
-    container::{mount_volumes, unmount_volumes},
+    container::{file_outside_volumes, mount_volumes, unmount_volumes},
 };
 pub use whitewater_machine::world::sandbox::{container::RUNS_MARK, enter_user_namespace};
 

@@ -44,6 +44,8 @@ pub enum Topic {
     LastAudit,
     UnreadReplicas,
     UnsavedStatements,
+    DataOfDependency { role: String },
+    DataOutsideVolumes { role: String },
     // Only stored files have such a topic. It is shown and counted, and decides nothing.
     Retired { sentence: String },
 }
@@ -127,6 +129,13 @@ impl fmt::Display for Topic {
             Topic::LastAudit => "the table and its indexes were not audited after the faults",
             Topic::UnreadReplicas => "no replica has answered a transaction",
             Topic::UnsavedStatements => "not all statements were saved",
+            Topic::DataOfDependency { role } => &format!(
+                "{} is a dependency, so it kept its unsynced data in power failures; `dependency = false` tests its syncs",
+                role_name(role)
+            ),
+            Topic::DataOutsideVolumes { role } => {
+                &format!("power failures could not lose what {} wrote outside of its volumes", role_name(role))
+            }
             Topic::Retired { sentence } => sentence,
         };
         f.write_str(sentence)

@@ -118,8 +118,10 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     let bytes: u64 =
         nodes.iter().filter_map(|node| fault.evidence.numbers.get(&format!("{node} bytes not synced"))).sum();
     fault.evidence.numbers.insert("bytes_not_synced".to_owned(), bytes);
-    fault.evidence.note =
-        format!("the power of {failures} of {} nodes failed, with {bytes} bytes not synced", nodes.len());
+    fault.evidence.note = format!("the power of {failures} of {} nodes failed", nodes.len());
+    if !has_dependency {
+        fault.evidence.note += &format!(", with {bytes} bytes not synced");
+    }
     if !unused.is_empty() {
         fault.evidence.numbers.extend(unused.iter().map(|node| (format!("{node} {STORED_NOTHING}"), 1)));
         let said = format!(
@@ -197,6 +199,7 @@ async fn enter_losses(cluster: &Cluster, victim: &Victim, loss: Loss, fault: &mu
         Some(disk) => match complete(cluster, victim, disk, loss).await {
             Ok(unsynced) => {
                 notes.push(match unsynced == Unsynced::default() {
+                    _ if cluster.is_dependency(node) => format!("{node} is a dependency, and kept all its data"),
                     true => format!("{node} had synced everything"),
                     false => format!("{node} had not synced {unsynced}"),
                 });

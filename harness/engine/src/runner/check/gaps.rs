@@ -14,13 +14,14 @@ use crate::{
         raft_messages, replicas,
     },
     cluster::Cluster,
+    disk::NodeDisk,
     history::{Fault, Outcome},
-    nemesis,
+    nemesis::{self, FaultKind, Need},
     runner::workload::{actors::kind_of, long_values},
     test::{Pacing, TEMPLATES},
     verdict::{Gap, GapKind, LOGS, NETWORK, OWN_CHECK, PROCESSES, RECORD, Topic, Weight},
 };
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The reason for exit code 4 if operations succeeded, but no checker could judge them.
 pub const NOTHING_TO_JUDGE: &str = "no checker had anything to judge";
@@ -145,6 +146,27 @@ pub(crate) fn of_spared_roles(cluster: &Cluster, faults: &[Fault]) -> Option<Gap
     let roles = Vec::from_iter(roles.into_iter().map(crate::words::role_name));
     let sentence = format!("within --time-limit, not every nemesis hit these roles: {}", roles.join(", "));
     (!roles.is_empty()).then(|| Gap::remark(GapKind::Faults, sentence, false))
+}
+
+/// Names the roles that have data which their power failures could not lose.
+pub(crate) fn of_spared_data(cluster: &Cluster, faults: &[Fault]) -> Vec<Gap> {
+    let cuts_power = |fault: &&Fault| FaultKind::of(fault).is_some_and(|kind| kind.needs == Need::Power);
+    let mut gaps = BTreeMap::new();
+    for node in BTreeSet::from_iter(faults.iter().filter(cuts_power).flat_map(|fault| &fault.nodes_down)) {
+        let role = cluster.test().role_name(node).to_owned();
+        let gap = if cluster.is_dependency(node) {
+            let has_data = cluster.disk(node).is_some_and(NodeDisk::has_data);
+            has_data.then(|| Gap::skipped(Topic::DataOfDependency { role: role.clone() }, ""))
+        } else {
+            let detail = match cluster.file_outside_volumes(node) {
+                Ok(file) => file.map(|file| format!(", such as {}", file.to_string_lossy().escape_debug())),
+                Err(error) => Some(format!(", if anything: {error}")),
+            };
+            detail.map(|detail| Gap::skipped(Topic::DataOutsideVolumes { role: role.clone() }, &detail))
+        };
+        gaps.extend(gap.map(|gap| (role, gap)));
+    }
+    gaps.into_values().collect()
 }
 
 /// Returns the gaps for the parts of images that the run has not used.

@@ -6,10 +6,12 @@
 //! | `sources`, `survey`, `mount_table` | the files that mounts show. Changes to them go to memory |
 //! | `instance` | enters a root folder, and starts programs in it |
 //! | `volumes` | mounts folders of the node's disk |
+//! | `layer` | finds data that a node has stored outside of its volumes |
 //! | `dns` | resolves the names of nodes |
 
 pub(super) mod dns;
 mod instance;
+mod layer;
 mod mount_table;
 pub(super) mod root;
 mod sources;
@@ -17,6 +19,7 @@ mod survey;
 mod volumes;
 
 pub(crate) use instance::Instance;
+pub use layer::file_outside_volumes;
 pub use survey::RUNS_MARK;
 pub use volumes::{mount_volumes, unmount_volumes};
 
