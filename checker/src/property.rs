@@ -4,12 +4,12 @@
 
 use crate::{Violation, objects::WrongAnswer, transactions::Order};
 
-/// What the name of a property stands for.
+/// A property is named after a guarantee, or after an anomaly that breaks one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Naming {
-    /// What has to hold, such as `Linearizability`.
+    /// The system has to keep this rule, such as `Linearizability`.
     Guarantee,
-    /// What must not happen, such as `Lost Write`.
+    /// The system must never make this error, such as `Lost Write`.
     Anomaly,
 }
 
