@@ -25,9 +25,11 @@ use tokio::time::{sleep, timeout};
 
 /// Fewer failures in a row may be chance: conflicts, or requests to a follower.
 const FAILURES_MIN: usize = 10;
-/// Two nodes that each own half of the keys both serve this share of so many requests in fewer than 1 of 2,000 runs.
+/// A node that serves a smaller share of its requests may hold only some of the keys.
 const SERVED_SHARE_MIN: f64 = 0.75;
 const SAMPLE_MIN: usize = 20;
+/// Nodes that each own other keys may look like nodes that serve all keys, but at most with this probability.
+const CHANCE_MAX: f64 = 1e-6;
 /// So many refusals without an error show that the function works. Earlier clients may rightly hold all locks.
 const MISMATCHES_MIN: usize = 50;
 /// In operations per second. At the rate of the test, a rare kind of operation might never reach the leader.
@@ -90,9 +92,14 @@ fn worked_at_each_node(function: &str, only_reads: bool, history: &[Operation], 
     let early = history.iter().filter(|it| it.end_time.is_some_and(|end| end < first_fault));
     let own = Vec::from_iter(early.clone().filter(|it| it.f == function && it.only_reads() == only_reads));
     let nodes = BTreeSet::from_iter(own.iter().map(|it| &it.node));
-    let has_no_errors = early.clone().count() >= FAILURES_MIN && early.clone().all(is_served);
+    let has_no_errors = are_enough_successes(early.clone().count(), nodes.len()) && early.clone().all(is_served);
     let answers = Vec::from_iter(own.iter().map(|it| (it.node.as_deref(), is_served(it))));
     nodes.len() > 1 && (has_no_errors || are_errors_incidental(&answers))
+}
+
+/// Returns whether so many requests cannot all have reached the one owner of their key by chance.
+fn are_enough_successes(requests: usize, nodes: usize) -> bool {
+    requests >= FAILURES_MIN && (nodes as f64).powf(-(requests as f64)) <= CHANCE_MAX
 }
 
 /// Returns whether errors, such as conflicts, cannot mean that a node leaves requests to another one. `answers` has the node of
@@ -100,14 +107,23 @@ fn worked_at_each_node(function: &str, only_reads: bool, history: &[Operation], 
 ///
 /// If each key has one owner, the shares that the nodes serve add up to one. If the leader changes, they serve in turn.
 fn are_errors_incidental(answers: &[(Option<&str>, bool)]) -> bool {
-    let serves_most = |node: &Option<&str>| {
-        let tries = answers.iter().filter(|(asked, _)| asked == node);
+    let (mut sum_of_shares, mut sum_of_inverse_counts) = (0.0, 0.0);
+    for node in BTreeSet::from_iter(answers.iter().map(|(node, _)| *node)) {
+        let tries = answers.iter().filter(|(asked, _)| *asked == node);
         let (served, all) = (tries.clone().filter(|(_, is_served)| *is_served).count(), tries.count());
-        all >= SAMPLE_MIN && served as f64 >= SERVED_SHARE_MIN * all as f64
-    };
+        let share = served as f64 / all as f64;
+        if all < SAMPLE_MIN || share < SERVED_SHARE_MIN {
+            return false;
+        }
+        sum_of_shares += share;
+        sum_of_inverse_counts += 1.0 / all as f64;
+    }
+    // Hoeffding's inequality bounds the probability that the sum exceeds one by so much.
+    let excess = f64::max(sum_of_shares - 1.0, 0.0);
+    let chance = (-2.0 * excess * excess / sum_of_inverse_counts).exp();
     let mut turns = Vec::from_iter(answers.iter().filter(|(_, is_served)| *is_served).map(|(node, _)| *node));
     turns.dedup();
-    turns.len() >= SAMPLE_MIN && BTreeSet::from_iter(answers.iter().map(|(node, _)| *node)).iter().all(serves_most)
+    turns.len() >= SAMPLE_MIN && chance <= CHANCE_MAX
 }
 
 /// Returns the operations that have stopped working, each with its last error.
@@ -276,6 +292,7 @@ impl Generator for Hurried {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use rand::{RngExt, SeedableRng, rngs::Xoshiro256PlusPlus};
 
     #[test]
     fn conflicts_are_incidental_but_the_refusals_of_followers_and_of_other_shards_are_not() {
@@ -288,5 +305,16 @@ mod tests {
         // Requests to a follower time out, so they are few.
         let led_by = |leader, follower| [vec![(Some(leader), true); 100], vec![(Some(follower), false)]].concat();
         assert!(!are_errors_incidental(&[led_by("n1", "n2"), led_by("n2", "n1")].concat()), "a new leader");
+    }
+
+    #[test]
+    fn two_shards_do_not_look_like_replicas_by_chance() {
+        let mut rng = Xoshiro256PlusPlus::seed_from_u64(1);
+        for requests in (10..60).cycle().take(100_000) {
+            let answers = Vec::from_iter((0..requests).map(|at| (Some(["n1", "n2"][at % 2]), rng.random())));
+            let has_no_errors = answers.iter().all(|(_, is_served)| *is_served);
+            assert!(!(has_no_errors && are_enough_successes(requests, 2)), "{answers:?}");
+            assert!(!are_errors_incidental(&answers), "{answers:?}");
+        }
     }
 }
