@@ -139,6 +139,18 @@ fn a_supervisor_excuses_an_exit_but_no_bad_access_and_doctor_suggests_it() {
 }
 
 #[test]
+#[ignore = "needs a sandbox"]
+fn doctor_suggests_dependencies_but_leaves_one_role_to_test() {
+    let server = "command = ['sh', '-c', 'exec sleep 999', '{data}'], ready = 'running'";
+    let roles = format!("test.nodes = 1\nnode = {{ role = 'store', {server} }}\nroles.proxy = {{ {server} }}");
+    let system = machine(&roles, &[("serial_driver_a", "true")]);
+    let doctor = "doctor --system system.toml";
+    assert_has(&system.run(doctor, 0), &["role store: if you only use", "role proxy: if you only use"]);
+    let said = system.replace("system.toml", "roles.proxy = {", "roles.proxy = { dependency = true,").run(doctor, 0);
+    assert!(!said.contains("if you only use"), "{said}");
+}
+
+#[test]
 #[ignore = "needs a sandbox and Python"]
 fn a_supervised_worker_may_end_at_any_time_but_fail_only_after_a_fault() {
     let calm = "--nemesis none --time-limit 3s --rate 5";
