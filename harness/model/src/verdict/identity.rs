@@ -12,7 +12,7 @@ use crate::{
     pattern::matches,
     symptom::RECOVERY,
 };
-use notation::{CommandFailure, SIGNAL, STATEMENT, is_short_form};
+use notation::{CommandFailure, SIGNAL, STATEMENT, is_short_form, lacks_cause};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
@@ -203,9 +203,18 @@ impl Identity {
         matches!(self, Identity::Property { checker, .. } if checker == LOGS || checker == OWN_CHECK)
     }
 
-    /// Returns whether it is the failure of a command that any other command may show, too.
-    pub fn is_of_any_command(&self) -> bool {
-        matches!(self, Identity::Command { message, .. } if is_telling(message))
+    /// Returns whether it tells one bug from all others, under any faults: it has a message or a place of the system's own.
+    /// Many bugs end in the same outage, wrong answer, hang or bare signal, and only their faults tell those apart.
+    #[doc(hidden)]
+    pub fn names_its_bug(&self) -> bool {
+        // An entry of an accept file may have only a wildcard here.
+        let has_name = |text: &String| text.contains(char::is_alphabetic);
+        match self {
+            Identity::Crash { frames, .. } => self.has_message() || frames.iter().any(has_name),
+            Identity::Command { message, .. } => is_telling(message) && !lacks_cause(message),
+            Identity::Property { checker, property } => checker == assertions::NAME && has_name(property),
+            _ => self.has_message(),
+        }
     }
 
     /// Returns whether the system has named the cause itself, so that the faults before it do not matter.

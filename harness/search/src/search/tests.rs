@@ -1,5 +1,6 @@
 //! The bookkeeping of a search, on made-up outcomes.
 
+mod accepting;
 #[allow(clippy::disallowed_types)]
 mod branches;
 mod budget;

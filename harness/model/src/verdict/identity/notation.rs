@@ -11,6 +11,7 @@ const PLACE: &str = " in ";
 pub(super) const STATEMENT: &str = "assert ";
 pub(super) const SIGNAL: &str = "SIG";
 const LINE_BEFORE: &str = "after ";
+const DIED: &str = " died of ";
 
 /// The facts that tell the failures of one command apart. Each `message` is masked output of that command.
 pub enum CommandFailure<'a> {
@@ -49,13 +50,20 @@ pub fn deadlock_of_node() -> Identity {
 
 /// Returns the line that the history has in place of the output of a command whose child has crashed.
 pub fn line_of_crashed_child(program: &str, signal: Signal) -> String {
-    format!("{program} died of {signal}")
+    format!("{program}{DIED}{signal}")
 }
 
 /// Returns whether a stored message is this one without its function, or without the part in brackets.
 pub(super) fn is_short_form(stored: &str, message: &str) -> bool {
     needs_place(stored) && message.strip_prefix(stored).is_some_and(|rest| rest.starts_with(PLACE))
         || before_brackets(message).is_some_and(|start| says(stored, start))
+}
+
+/// Returns whether the message of a command says only how a process has ended: by a signal, or by an error of its runtime
+/// in an unknown function.
+pub(super) fn lacks_cause(message: &str) -> bool {
+    let has_signal = message.contains(&format!(" [{SIGNAL}")) || message.contains(&format!("{DIED}{SIGNAL}"));
+    has_signal || (needs_place(message) && !message.contains(PLACE))
 }
 
 fn before_brackets(message: &str) -> Option<&str> {

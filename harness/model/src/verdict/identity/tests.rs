@@ -158,3 +158,35 @@ fn identities_are_written_as_accept_files_have_them() {
     ];
     assert_eq!(identities.map(|it| format!("{it}\n")).concat(), include_str!("kinds.txt"));
 }
+
+#[test]
+fn only_a_message_or_a_place_of_the_system_names_a_bug() {
+    let failed =
+        |status, output: &str| Identity::of_command("a", status, &Vec::from_iter(output.lines().map(String::from)));
+    let named = [
+        failed("1", "row 7 is missing"),
+        failed("1", "row 7 is missing\nFAILED"),
+        failed("1", TRACEBACK),
+        ended("exit status: 1", TRACEBACK),
+        Identity::Crash { message: String::new(), frames: vec!["apply".to_owned()], status: String::new() },
+        of("assertions", "Assertion `balanced`", "", ""),
+    ];
+    for identity in named {
+        assert!(identity.names_its_bug(), "{identity}");
+    }
+    let unnamed = [
+        failed("1", ""),
+        failed("1", "check FAILED"),
+        failed("139", "Segmentation fault"),
+        failed("SIGSEGV", "checking the log"),
+        failed("", &notation::line_of_crashed_child("db", nix::sys::signal::SIGBUS)),
+        CommandFailure::Hang.identity("a"),
+        ended("exit status: 3", ""),
+        of("assertions", "*", "", ""),
+        of("set-full", "Lost Element", "", ""),
+        of("limits", "Availability", "", ""),
+    ];
+    for identity in unnamed {
+        assert!(!identity.names_its_bug(), "{identity}");
+    }
+}

@@ -65,8 +65,8 @@ impl Entry {
         let is_meant = |it: &Observed| it.variant == *variant && written(finding, it) == identity;
         let symptoms = shown(finding).filter(|(observed, _)| is_meant(observed)).map(|(_, name)| name);
         let entry = serde_json::from_value(fields).expect("an entry has all fields of an identity");
-        // Which command meets a bug first is a matter of chance.
-        let symptoms = (!identity.is_of_any_command()).then(|| symptoms.collect());
+        // The symptom of a failed command has its name, so the entry accepts no other command with the same message.
+        let symptoms = Some(symptoms.collect());
         let features = finding.features.as_ref().map(|it| it.needed.clone()).unwrap_or_default();
         Entry { variant: variant.clone(), symptoms, features, ..entry }
     }
@@ -100,7 +100,11 @@ impl Entry {
 
     /// The faults may include others than the accepted ones, because a search may lack the time to remove them.
     fn covers(&self, observed: &Observed, symptom: &str, features: &[String]) -> bool {
-        let nemeses = self.nemeses.iter().map(|name| cause(name).to_owned()).collect();
+        let nemeses = if self.identity.as_ref().is_some_and(Identity::names_its_bug) {
+            BTreeSet::new()
+        } else {
+            self.nemeses.iter().map(|name| cause(name).to_owned()).collect()
+        };
         let has_kind = self.identity.as_ref().is_some_and(|identity| observed.is_of(identity, &nemeses))
             || self.fields().is_empty() && observed.is_of_kind(&self.kind, &nemeses);
         has_kind
@@ -113,6 +117,18 @@ impl Entry {
 
     fn covers_any_of(&self, finding: &Finding) -> bool {
         shown(finding).any(|(observed, name)| self.covers(&observed, &name, finding.kept_features()))
+    }
+
+    /// Earlier versions wrote one entry without `symptoms` for all commands that had failed with one message.
+    fn accepts_other_command(&self, findings: &[Finding]) -> bool {
+        let (Some(named), None) = (&self.command, &self.symptoms) else { return false };
+        findings.iter().any(|finding| {
+            shown(finding).any(|(observed, symptom)| {
+                let is_other =
+                    matches!(&observed.identity, Identity::Command { command, .. } if !matches(named, command));
+                is_other && self.covers(&observed, &symptom, finding.kept_features())
+            })
+        })
     }
 
     /// Returns what the entry accepts besides one bug, if it does.
@@ -138,6 +154,8 @@ impl Entry {
         let identities = BTreeSet::from_iter(findings.iter().filter(is_covered).map(|it| &it.first().identity));
         if is_wide || self.identity.is_none() && !self.kind.contains('*') && identities.len() > 1 {
             Some("different bugs")
+        } else if self.accepts_other_command(findings) {
+            Some("its message from each command")
         } else {
             (has_variants && self.variant.is_none()).then_some("its finding in each variant")
         }
