@@ -4,10 +4,11 @@ use super::{
     Finding, Observed, Search,
     branches::start_of,
     calibration::rate_of,
+    checked::Checked,
     cost::Cost,
     feedback::Finished,
     judge::{Decisions, Facts, Outage, TriageStep, judge},
-    state::{End, Undecided},
+    state::{End, Gap, Undecided},
     task::Task,
     triage::{SourcedRun, saved},
 };
@@ -94,8 +95,9 @@ impl Search<'_> {
             if decisions.is_test && outcome.results.is_some() {
                 self.state.coverage.workloads.entry(outcome.workload.clone()).or_default().add(is_judged);
             }
-            self.count_results(proposal, outcome);
-            self.learn_from(task, finished, &decisions.judged)?;
+            let checked = Checked::of(&proposal.test, outcome, decisions);
+            self.count_results(proposal, outcome, checked);
+            self.learn_from(task, finished, &decisions.judged, checked)?;
         }
         for gap in &decisions.gaps {
             self.state.gaps.add(gap.clone(), 1);
@@ -181,7 +183,7 @@ impl Search<'_> {
         self.write_test(&folder, reason, test, (&round, 1))
     }
 
-    fn count_results(&mut self, proposal: &Proposal, outcome: &Outcome) {
+    fn count_results(&mut self, proposal: &Proposal, outcome: &Outcome, checked: Checked) {
         let (now_s, state) = (self.budget.now_s(), &mut self.state);
         state.workloads_s += outcome.duration as f64 / 1e9;
         let (Some(results), Some(_)) = (&outcome.results, &outcome.folder) else { return };
@@ -194,8 +196,12 @@ impl Search<'_> {
         if proposal.test.commands.is_some() {
             state.started_commands.extend(results.stats.operations.keys().cloned());
         }
-        state.coverage.add_trial(&proposal.faults, results, now_s);
-        state.coverage.features.add_trial(proposal.test.variant.as_deref(), results);
+        if state.coverage.add_checked(&proposal.faults, results, checked, now_s) {
+            state.gaps.add(Gap::UncheckedFault, 1);
+        }
+        if checked == Checked::Wholly {
+            state.coverage.features.add_trial(proposal.test.variant.as_deref(), results);
+        }
     }
 }
 

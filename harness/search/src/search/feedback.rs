@@ -1,8 +1,8 @@
 //! Lets the sources learn from a trial, and counts it for the source that has proposed it.
 
 use super::{
-    Search, Trial, calibration::fail_over_in, cost::Cost, judge::Judged, scheduler::Open, sources::Ended, task::Task,
-    worlds::record,
+    Search, Trial, calibration::fail_over_in, checked::Checked, cost::Cost, judge::Judged, scheduler::Open,
+    sources::Ended, task::Task, worlds::record,
 };
 use crate::{
     exit::Failure,
@@ -83,7 +83,13 @@ impl Search<'_> {
     }
 
     /// Shows a trial to the sources of its variant. Those of triage only repeat known faults.
-    pub(super) fn learn_from(&mut self, task: &Task, finished: &Finished<'_>, judged: &Judged) -> Result<(), Failure> {
+    pub(super) fn learn_from(
+        &mut self,
+        task: &Task,
+        finished: &Finished<'_>,
+        judged: &Judged,
+        checked: Checked,
+    ) -> Result<(), Failure> {
         let Finished { proposal: proposal @ Proposal { test, faults, .. }, outcome, recording, .. } = finished;
         let run = RunDir::new(finished.run);
         let mut observations: Observations = read_json(&run.observations()).unwrap_or_default();
@@ -123,7 +129,7 @@ impl Search<'_> {
             is_own: false,
             in_corpus: None,
             outcome,
-            is_judged: judged.is_judged,
+            checked,
             events: &events,
             recording,
             observations: &observations,

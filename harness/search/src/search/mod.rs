@@ -19,6 +19,7 @@ mod branches;
 #[allow(clippy::disallowed_methods)]
 mod budget;
 mod calibration;
+mod checked;
 mod comparison;
 mod corpus;
 mod cost;

@@ -80,7 +80,9 @@ impl Source for CrashLoops {
 
     fn observe(&mut self, ended: &Ended<'_>, state: &mut State, _: &mut Corpus) {
         for (random, event) in ended.own_number().and_then(|number| self.running.remove(&number)).unwrap_or_default() {
-            let has_hit = ended.fault(random).is_some_and(|fault| fault.evidence.effect == Effect::Installed);
+            let has_hit = ended
+                .fault(random)
+                .is_some_and(|fault| fault.evidence.effect == Effect::Installed && ended.checked.includes(fault));
             state.coverage.moments.count_try(&event, has_hit);
         }
     }

@@ -7,6 +7,7 @@ use crate::{
     points::{Passing, Point, TriedState},
     search::{
         Settings, Space, State, Trial,
+        checked::{Checked, checks_crash_states},
         corpus::Corpus,
         cost::CHEAP,
         draw::{Chance, Draw, Rng, kind_for},
@@ -64,7 +65,7 @@ fn is_possible(space: &Space, state: &State) -> bool {
 
 /// Returns whether this source tries the kills and the power failures at all crash points.
 pub(super) fn covers_crashes(space: &Space, state: &State) -> bool {
-    is_possible(space, state) && state.gaps.trials(&Gap::DataTooLarge) == 0
+    is_possible(space, state) && checks_crash_states(&space.usual) && state.gaps.trials(&Gap::DataTooLarge) == 0
 }
 
 impl Source for CrashStates {
@@ -118,14 +119,27 @@ impl Source for CrashStates {
             cases.by_id.entry(*case).or_default().occurrences = *seen;
         }
         let coverage = &mut state.coverage;
-        for TriedState { passing, case, crash, .. } in &recording.states {
+        let has_check = checks_crash_states(test);
+        for (position, TriedState { passing, case, crash, has_hung, .. }) in recording.states.iter().enumerate() {
             cases.by_id.entry(*case).or_default().states += 1;
-            if let Some(key) = coverage.points.add(&test.variant, &Point::File(passing.point.clone()), ended.now_s) {
+            let key = coverage.points.add(&test.variant, &Point::File(passing.point.clone()), ended.now_s);
+            if !has_check {
+                coverage.unchecked.crashes += 1;
+                continue;
+            }
+            let is_cut_short = ended.checked == Checked::CutShort && position + 1 == recording.states.len();
+            if *has_hung || is_cut_short {
+                continue;
+            }
+            if let Some(key) = key {
                 coverage.points.count(&key, (*crash).into());
             }
             if let Some(kind) = ended.space.kind_for_crash(*crash) {
                 coverage.faults.entry(kind.full_name()).or_default().add(true);
             }
+        }
+        if !has_check && !recording.states.is_empty() {
+            state.gaps.add(Gap::UncheckedStates, 1);
         }
         let lacks_states = recording.cases.iter().any(|(case, _)| cases.by_id[case].states < STATES_WANTED);
         cases.lack_states = lacks_states && !recording.states.is_empty();

@@ -38,7 +38,9 @@ impl Source for Events {
         let Trial { test, faults, .. } = ended.trial;
         let moments = &mut state.coverage.moments;
         if let Some((event, random)) = ended.own_number().and_then(|number| self.running.remove(&number)) {
-            moments.count_try(&event, ended.fault(random).is_some_and(|fault| fault.started.is_some()));
+            let fault = ended.fault(random);
+            moments
+                .count_try(&event, fault.is_some_and(|fault| fault.started.is_some() && ended.checked.includes(fault)));
         }
         if ended.space.is_about_start(test) || ended.trial.pauses_threads() {
             return;

@@ -19,7 +19,7 @@ mod scenarios;
 
 pub(super) use crash_points::{AFTERWARDS, MARGIN};
 
-use super::{Space, State, Trial, corpus::Corpus, draw::Draw, starts::Needs};
+use super::{Space, State, Trial, checked::Checked, corpus::Corpus, draw::Draw, starts::Needs};
 use crate::{history::Fault, nemesis::Sighting, points::Recording, series::Outcome};
 use serde::{Serialize, de::DeserializeOwned};
 use serde_json::Value;
@@ -99,7 +99,7 @@ pub(super) struct Ended<'a> {
     /// Its number in the corpus, if later trials may repeat it.
     pub in_corpus: Option<u64>,
     pub outcome: &'a Outcome,
-    pub is_judged: bool,
+    pub checked: Checked,
     pub events: &'a [Sighting],
     pub recording: &'a Recording,
     pub observations: &'a Observations,
@@ -117,6 +117,12 @@ impl Ended<'_> {
     fn fault(&self, random: u64) -> Option<&Fault> {
         let planned = self.trial.faults.iter().find(|fault| fault.random == random)?;
         self.faults().iter().find(|fault| fault.id == planned.id)
+    }
+
+    /// Returns whether a check has followed all faults that began.
+    fn is_checked(&self) -> bool {
+        let mut begun = self.faults().iter().filter(|fault| fault.started.is_some());
+        matches!(self.checked, Checked::Wholly | Checked::Until(_)) && begun.all(|fault| self.checked.includes(fault))
     }
 
     fn own_number(&self) -> Option<u64> {

@@ -56,7 +56,7 @@ impl Source for Scenarios {
             state.coverage.scenarios.entry(scenario.name.to_owned()).or_default();
         }
         if let Some(name) = ended.own_number().and_then(|number| self.running.remove(&number)) {
-            *state.coverage.scenarios.entry(name).or_default() += u64::from(ended.is_judged);
+            *state.coverage.scenarios.entry(name).or_default() += u64::from(ended.is_checked());
         }
     }
 

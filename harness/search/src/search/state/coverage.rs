@@ -1,18 +1,18 @@
 //! Counts the faults and workloads that a search has tried, and the situations that its trials have reached.
 
-use super::features::FeatureCoverage;
-use crate::search::{Moments, Points};
+use super::{features::FeatureCoverage, unchecked::UncheckedFaults};
+use crate::search::{Moments, Points, checked::Checked};
 use crate::{
-    checker::Results,
+    checker::{Results, SituationKind},
     history::{Effect, Fault},
     nemesis::{ACTION, Need, PlannedFault},
 };
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Coverage {
-    /// The faults by their kind, and how many of them took effect.
+    /// The faults by their kind, and how many of them took effect and were checked.
     pub faults: BTreeMap<String, Tally>,
     /// The same for each action.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -40,6 +40,9 @@ pub struct Coverage {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "FeatureCoverage::is_empty")]
     pub features: FeatureCoverage,
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "UncheckedFaults::is_empty")]
+    pub unchecked: UncheckedFaults,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -74,9 +77,27 @@ impl Tally {
 impl Coverage {
     /// Adds a trial with this plan, which has ended at `now_s`.
     pub fn add_trial(&mut self, plan: &[PlannedFault], results: &Results, now_s: f64) {
+        self.add_checked(plan, results, Checked::Wholly, now_s);
+    }
+
+    /// The same for a trial that may have left faults without a check. Returns whether it has.
+    pub(in crate::search) fn add_checked(
+        &mut self,
+        plan: &[PlannedFault],
+        results: &Results,
+        checked: Checked,
+        now_s: f64,
+    ) -> bool {
+        let mut unchecked = BTreeSet::new();
         let named = |fault: &'_ Fault| Some(plan.iter().find(|planned| planned.id == fault.id)?.kind.full_name());
         let has_worked = |fault: &Fault| fault.evidence.effect == Effect::Installed;
         for (fault, name) in results.faults.iter().filter_map(|fault| Some((fault, named(fault)?))) {
+            if has_worked(fault) && !checked.includes(fault) {
+                if checked.misses(fault) {
+                    unchecked.insert(nemesis_of(&name).to_owned());
+                }
+                continue;
+            }
             let is_earlier = |other: &&Fault| {
                 other.started < fault.started && other.healed.is_none_or(|healed| Some(healed) > fault.started)
             };
@@ -93,8 +114,17 @@ impl Coverage {
         }
         for situation in &results.coverage {
             let first = self.situations.entry(situation.name.clone()).or_default();
-            *first = first.or((situation.count > 0).then_some(now_s));
+            // A command and an assertion check themselves.
+            let is_checked = matches!(checked, Checked::Wholly | Checked::Until(_))
+                || matches!(situation.kind(), SituationKind::Command(_) | SituationKind::Assertion { .. });
+            if situation.count > 0 && is_checked {
+                first.get_or_insert(now_s);
+            }
         }
+        for nemesis in &unchecked {
+            *self.unchecked.nemeses.entry(nemesis.clone()).or_default() += 1;
+        }
+        !unchecked.is_empty()
     }
 
     /// Adds the coverage of a search that ran at the same time.
@@ -113,6 +143,7 @@ impl Coverage {
             *self.scenarios.entry(name).or_default() += trials;
         }
         self.features.merge(other.features);
+        self.unchecked.merge(other.unchecked);
         self.moments.merge(other.moments);
         self.points.merge(Vec::from(other.points));
         self.messages.merge(Vec::from(other.messages));

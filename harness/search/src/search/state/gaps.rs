@@ -21,6 +21,8 @@ pub(in crate::search) enum Gap {
     LateOutageNotRepeated,
     PointsRuledOut,
     TooManyPoints,
+    UncheckedFault,
+    UncheckedStates,
     FirstStartSpared,
     DataTooLarge,
     ForeignProgram {
@@ -58,6 +60,8 @@ impl fmt::Display for Gap {
                 "the given settings ruled out crash points and scenarios, whose trials need their own length and faults"
             }
             Gap::TooManyPoints => "there were too many crash points to note them all, so some were not tried",
+            Gap::UncheckedFault => "no check followed a fault, so it does not count as tried",
+            Gap::UncheckedStates => "crash states do not count as tried, because no `eventually_` command checks them",
             Gap::FirstStartSpared => {
                 "faults began after the first start of the nodes, whose crash points were not tried"
             }

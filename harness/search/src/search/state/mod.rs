@@ -13,6 +13,7 @@ mod gaps;
 mod merge;
 mod moments;
 mod points;
+mod unchecked;
 mod verdict;
 mod warnings;
 

@@ -206,13 +206,15 @@ impl State {
         let faults = || self.coverage.faults.values();
         let lack_of_time = self.lack_of_time();
         let obstacle = self.gaps.obstacle().or(self.branching.obstacle()).map(str::to_owned);
+        let obstacle = obstacle.or_else(|| self.coverage.never_checked());
         let lack = match self.needed.filter(|_| self.account.passed == 0) {
             Some(needed) => Some(format!("the budget is too short for this system, which needs {needed} or more")),
             None if obstacle.is_some() => obstacle,
             None if 2 * unjudged > counted => Some(format!("{unjudged} of {counted} trials gave no verdict")),
             None if lack_of_time.is_some() => lack_of_time,
             None if faults().count() > 0 && faults().all(|tally| tally.worked == 0) => {
-                Some("no fault took effect".to_owned())
+                let has_effect = !self.coverage.unchecked.nemeses.is_empty();
+                Some(if has_effect { "no check followed any fault" } else { "no fault took effect" }.to_owned())
             }
             None if self.account.passed == 0 && self.drawn == 0 && self.counts_trials => {
                 Some("the trials only measured the system; give it more".to_owned())

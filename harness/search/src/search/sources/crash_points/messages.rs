@@ -61,7 +61,11 @@ impl Source for Messages {
             {
                 // A fault cannot wait for a stack, so it may have hit another point of its kind.
                 point.stack = stack_of_message(fault);
-                table.count(&(test.variant.clone(), Point::Message(point)), tried.way);
+                if ended.checked.includes(fault) {
+                    table.count(&(test.variant.clone(), Point::Message(point)), tried.way);
+                } else if ended.checked.misses(fault) {
+                    state.coverage.unchecked.messages += 1;
+                }
             }
         }
         let rng = &mut seed::rng(ended.trial.seed(), "messages");

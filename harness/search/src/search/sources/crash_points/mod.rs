@@ -12,7 +12,7 @@ pub(super) use messages::Messages;
 
 use super::{Ended, Source, crash_states};
 use crate::{
-    history::{Effect, Outcome},
+    history::Effect,
     nemesis::is_turn_of_short_write,
     points::{Passing, Point},
     search::{
@@ -22,8 +22,6 @@ use crate::{
         state::{Gap, Way},
     },
     seed,
-    test::CommandKind,
-    verdict::has_outcome,
 };
 use faults::{Aimed, kind_of};
 use order::{Next, Order};
@@ -80,10 +78,19 @@ impl Source for CrashPoints {
         first_start::note_spared(ended, state);
         let table = &mut state.coverage.points;
         if let Some(tried) = ended.own_number().and_then(|number| self.running.remove(&number))
-            && ended.fault(tried.random).is_some_and(|fault| fault.evidence.effect == Effect::Installed)
-            && (tried.way != Way::Error || tried.is_repair_excluded && is_checked(ended))
+            && let Some(fault) = ended.fault(tried.random)
+            && fault.evidence.effect == Effect::Installed
         {
-            table.count(&(test.variant.clone(), tried.point), tried.way);
+            if tried.way == Way::Error {
+                // The loss shows only after the crash that follows the error.
+                if tried.is_repair_excluded && ended.is_checked() {
+                    table.count(&(test.variant.clone(), tried.point), tried.way);
+                }
+            } else if ended.checked.includes(fault) {
+                table.count(&(test.variant.clone(), tried.point), tried.way);
+            } else if ended.checked.misses(fault) {
+                state.coverage.unchecked.crashes += 1;
+            }
         }
         let passings =
             if space.is_about_start(test) { first_start::passings(ended) } else { recording.passings.clone() };
@@ -126,15 +133,4 @@ impl CrashPoints {
         self.running.insert(draw.number, Try { point, way, random, is_repair_excluded });
         Some(trial)
     }
-}
-
-/// Returns whether the trial has come to its checks.
-fn is_checked(ended: &Ended<'_>) -> bool {
-    let Some(results) = ended.outcome.results.as_ref().filter(|it| it.aftermath.is_some() && !it.obstacles.interrupted)
-    else {
-        return false;
-    };
-    let checks = ended.trial.test.commands.as_ref().map(|all| all.of(CommandKind::CHECKS)).unwrap_or_default();
-    let has_ended = |name: &&str| has_outcome(results, name, Outcome::Ok) || has_outcome(results, name, Outcome::Fail);
-    checks.is_empty() || checks.iter().any(has_ended)
 }
