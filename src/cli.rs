@@ -199,7 +199,7 @@ pub struct MergeOptions {
     /// For searches: where to make the folder `merged` with all findings
     #[arg(long, value_name = "DIR", default_value = "runs")]
     pub out: PathBuf,
-    /// For searches: also print the statistics, and the saved test of each finding
+    /// For searches: also print the statistics, and the details of each finding
     #[arg(long)]
     pub verbose: bool,
     /// How to print the table

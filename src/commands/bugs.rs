@@ -85,6 +85,7 @@ fn search_all(options: &BugsOptions, bugs: &[String]) -> Result<Exit, Failure> {
         let &BugsOptions { budget, black_box, real, jobs, format, .. } = options;
         let (state, _) = search(&SearchOptions {
             verbose: false,
+            skips_saved_tests: true,
             budget,
             trials: None,
             sources: Vec::new(),

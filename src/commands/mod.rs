@@ -21,6 +21,7 @@ pub mod node;
 pub mod plan;
 pub mod replay;
 pub mod report;
+mod runs;
 pub mod search;
 pub mod serve;
 pub mod shrink;

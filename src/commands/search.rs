@@ -59,7 +59,10 @@ pub struct SearchOptions {
     pub checkpoints: CheckpointOptions,
     #[command(flatten)]
     pub test: Options,
-    /// Also print the statistics, and the saved test of each finding
+    /// Whether the caller needs only the findings, and nobody is offered their saved tests.
+    #[arg(skip)]
+    pub skips_saved_tests: bool,
+    /// Also print the statistics, and the details of each finding
     #[arg(long)]
     pub verbose: bool,
     /// How to print the verdict
@@ -132,6 +135,7 @@ pub fn search(options: &SearchOptions) -> Result<(State, PathBuf), Failure> {
     let mut search = Search::new(variants, accepted.unwrap_or_default(), (state, folder.clone()), limits, &Terminal)?;
     simulated.into_iter().for_each(|variants| search.may_simulate(variants));
     search.sources.clone_from(&options.sources);
+    search.runs_saved_tests = !options.skips_saved_tests;
     let budget = options.trials.map_or(options.budget.to_string(), |trials| plural(trials, "trial", "trials"));
     eprintln!("seed {} · {} · {budget} · {}", search.state.seed, usual.system, folder.display());
     search.run(&mut branching_series(options.checkpoints)?)?;

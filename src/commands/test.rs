@@ -2,8 +2,9 @@
 
 use super::{
     baseline,
-    carry_out::{Program, enter_world, interruptible, render, writable},
+    carry_out::{enter_world, interruptible, render, writable},
     replay::pack,
+    runs,
 };
 use crate::{
     Failure,
@@ -11,22 +12,22 @@ use crate::{
     exit::Exit,
     interrupt::{exit_of, remember_violation},
 };
-use whitewater_search::series::Host as _;
+use whitewater_plan::{Options, Planner};
 
 /// Runs a test, prints the verdict, and renders the report. With `--baseline`, runs it several times with both programs.
 pub fn run(options: &TestCommandOptions) -> Result<Exit, Failure> {
     if !options.comparison.baseline.is_empty() {
         return baseline::run(options);
     }
-    let (test, plan) = whitewater_plan::plan(&options.test).map_err(Failure::bad_input)?;
+    let planner = Planner::new(&options.test).map_err(Failure::bad_input)?;
+    let (test, plan) = planner.plan(&Options::default()).map_err(Failure::bad_input)?;
     if options.pack && !test.deterministic {
         return Err(Failure::bad_input(format!("--pack: {}", pack::NOT_DETERMINISTIC)));
     }
     writable(&test)?;
     enter_world(&test)?;
     whitewater_plan::no_effect::warn(&options.test, &[&test]);
-    let ended = interruptible(async |interrupt| Ok(Program { shows_tests: true }.run(test, plan, interrupt).await))?;
-    let (results, run) = ended.map_err(|(exit, text)| Failure { exit, text })?;
+    let (results, run) = interruptible(async |interrupt| runs::until_failure(&planner, test, plan, interrupt).await)?;
     let exit = Exit::of(&results);
     remember_violation(exit);
     // The verdict is printed first, because rendering the report takes a while.

@@ -185,7 +185,7 @@ serve(lambda request: {'type': 'error', 'code': 11} if is_broken else answer(req
     let finding = &state(system.folder())["findings"][0];
     assert!(finding["faults"].as_u64() <= Some(3) && finding["replays"]["shown"] == 1, "{finding}");
     assert_outage_replays(&system);
-    assert!(finding["rounds"].as_u64() > Some(4), "{finding}");
+    assert_eq!(finding["saved_tests"][0]["is_reliable"], true, "{finding}");
 }
 
 #[test]
@@ -195,7 +195,7 @@ fn a_saved_test_allows_the_elections_of_each_round() {
     system.run("search --bug plain-elections --nemesis partition --max-elections 3 --seed 5 --fail-fast", 3);
     let rounds = state(system.folder())["findings"][0]["rounds"].as_u64().unwrap();
     let test = fs::read_to_string(system.folder().join("runs/search/findings/1/test.toml")).unwrap();
-    assert!(rounds > 1 && test.contains(&format!("max_elections = {}\n", 3 * rounds)), "{test}");
+    assert!(test.contains(&format!("max_elections = {}\n", 3 * rounds)), "{test}");
 }
 
 #[test]

@@ -49,12 +49,55 @@ fn a_crash_between_two_renames_is_found_in_a_crash_state_and_its_run_replays() {
     assert!(said.contains("1 finding in 3 trials"), "one measures, one builds states, and one confirms: {said}");
     system.run("replay runs/search/findings/1/run", 1);
 
+    let saved = "test --schedule runs/search/findings/1/test.toml --seed 7";
+    assert!(said.contains("the saved test failed in"), "{said}");
+    system.run(saved, 1);
+
     // The saved test passes after the repair, although its node was down until the checks.
-    let saved = fs::read_to_string(system.folder().join("runs/search/findings/1/test.toml")).expect("a file");
-    let rounds = saved.lines().find(|line| line.starts_with("rounds")).expect("it has rounds");
-    let system = system.file("saved.toml", &saved.replace(rounds, "rounds = 2"));
     let system = system.replace("c/serial_driver_a", "index data", "data index");
-    system.run("test --schedule saved.toml --time-limit 6s", 0);
+    let said = system.run(saved, 0);
+    assert!(said.contains("run 2 of at most") && said.contains("runs failed"), "{said}");
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_saved_test_passes_if_its_fault_ends_the_first_driver_or_misses_its_call() {
+    let check = "test -s count || { echo the count is empty; exit 1; }";
+    let scripts = [("first_a", "echo 0 >count"), ("serial_driver_a", "echo 1 >count"), ("eventually_a", check)];
+    let system = machine("", &scripts);
+    system.run(&format!("{SEARCH} --nemesis kill --sources crash-states --trials 9 --fail-fast"), 1);
+    let saved = "test --schedule runs/search/findings/1/test.toml";
+    system.run(saved, 1);
+    let system = system.replace("c/serial_driver_a", ">count", ">>count");
+    assert!(system.run(saved, 0).contains("no driver succeeded"));
+    let system = system.replace("c/serial_driver_a", ">>count", ">new; mv new count");
+    assert!(system.run(saved, 0).contains("no fault of nemesis kill took effect"));
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn crashes_that_only_a_finally_command_would_check_prove_nothing() {
+    let system = counter("index data", "$WHITEWATER_NOTES");
+    fs::rename(system.folder().join("c/eventually_a"), system.folder().join("c/finally_a")).expect("a file");
+    let said = system.run(&format!("{SEARCH} --nemesis kill --sources crash-states --trials 4"), 4);
+    assert!(said.contains("no check followed any crash"), "{said}");
+    assert!(points(&state(system.folder())).iter().all(|point| point["kills"] == 0), "{said}");
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_schedule_with_runs_ends_at_its_first_failure_and_keeps_that_run() {
+    // About every third seed fails.
+    let check = "case $WHITEWATER_SEED in *[123]) echo an unlucky seed; exit 1; esac";
+    let system = machine("", &[("serial_driver_a", ""), ("eventually_a", check)]);
+    let system = system.file("runs.toml", "version = 1\nfaults = []\nrepeat.runs = 60");
+    for seed in 1..=3 {
+        let options = format!("--deterministic --time-limit 200ms --seed {seed} --out {seed}");
+        let said = system.run(&format!("test --system system.toml --schedule runs.toml {options}"), 1);
+        assert!(said.contains("an unlucky seed"), "{said}");
+        let kept = fs::read_dir(system.folder().join(seed.to_string())).expect("a folder");
+        assert_eq!(kept.flatten().filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir())).count(), 1);
+    }
 }
 
 #[test]

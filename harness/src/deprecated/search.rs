@@ -50,7 +50,13 @@ impl inner::Planner for Adapter {
     fn recorded(&self, run: &Path) -> Result<(RunSpec, Round), String> {
         self.0.recorded(run).map(|(test, round)| (RunSpec::new(test), round))
     }
-    fn test_file(&self, comment: &str, test: &RunSpec, rounds: (&Round, u32)) -> Result<String, String> {
+    fn test_file(
+        &self,
+        comment: &str,
+        test: &RunSpec,
+        rounds: (&Round, u32),
+        _rules: &inner::TestRules,
+    ) -> Result<String, String> {
         self.0.test_file(comment, test, rounds)
     }
     fn start_command(&self) -> &str {

@@ -18,9 +18,13 @@ use whitewater_engine::{
     system::{Profile, System},
 };
 use whitewater_model::{
+    seed,
     shell::quote,
     test::{Commands, HEALTH, RunSpec, SystemFile, Test},
 };
+
+/// A seed that Whitewater chooses has at most nine digits, so that it is easy to read out.
+const SEEDS: u64 = 1_000_000_000;
 
 /// The settings that the user has chosen, and their system.
 #[derive(Clone)]
@@ -153,8 +157,30 @@ impl Planner {
         (test.nemesis, test.skip_faults, test.swarm, test.pacing) =
             (PlannedFault::families(&faults), Vec::new(), false, None);
         (test.role, test.process) = (None, None);
+        test.idle_nemeses = schedule.optional_nemeses().map_err(|error| format!("--schedule {error}"))?;
         test.reproduce = self.command(&test, &format!("--schedule {}", quote(&schedule.path)));
         Ok((test, faults))
+    }
+
+    /// Returns the greatest number of runs that the schedule asks for.
+    ///
+    /// # Errors
+    /// If the schedule is invalid.
+    pub fn runs(&self) -> Result<u32, String> {
+        self.schedule.as_ref().map_or(Ok(1), ScheduleFile::runs).map_err(|error| format!("--schedule {error}"))
+    }
+
+    /// Plans the run with this number, which differs from the first one only in its seed.
+    ///
+    /// # Errors
+    /// As for [`Planner::plan`].
+    pub fn later_run(&self, first: &RunSpec, number: u32) -> Result<(RunSpec, Vec<PlannedFault>), String> {
+        let seed = seed::derive(first.seed, &format!("run/{number}")) % SEEDS;
+        self.plan(&Options::new(TestOptions {
+            seed: Some(seed),
+            variant: first.variant.clone(),
+            ..TestOptions::default()
+        }))
     }
 
     fn command(&self, test: &RunSpec, faults: &str) -> String {
@@ -196,9 +222,8 @@ fn drawn(system: &dyn System, test: &RunSpec) -> Result<Vec<PlannedFault>, Strin
 
 fn random_seed() -> u64 {
     let time = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    // The seed has at most nine digits, so that it is easy to read out. The process id distinguishes tests that start
-    // at the same moment.
-    (time.as_nanos() as u64 ^ u64::from(std::process::id()).rotate_left(20)) % 1_000_000_000
+    // The process id distinguishes tests that start at the same moment.
+    (time.as_nanos() as u64 ^ u64::from(std::process::id()).rotate_left(20)) % SEEDS
 }
 
 #[cfg(test)]

@@ -3,6 +3,7 @@
 use crate::{
     Options,
     config::{self, Span},
+    registry,
     reproduce::reproduce,
     toml_text,
 };
@@ -22,20 +23,40 @@ use whitewater_model::{
     store::read_text,
     test::{RunSpec, StartTime, Test, User},
 };
+use whitewater_search::search::TestRules;
 
 /// The table of a schedule that has settings for its test.
 const SETTINGS: &str = "test";
 /// The table of a schedule that repeats its faults.
 const REPEAT: &str = "repeat";
+/// The field of a schedule that lists the nemeses which need no effect.
+const OPTIONAL: &str = "optional_nemeses";
 /// The greatest number of faults in all rounds together.
 const FAULTS_MAX: usize = 100_000;
 
-#[derive(Serialize, Deserialize)]
+#[derive(Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Repeat {
-    rounds: NonZeroU32,
+    /// The greatest number of runs, each with its own seed and its own checks.
+    runs: Option<NonZeroU32>,
+    /// The number of times that one run has the faults.
+    rounds: Option<NonZeroU32>,
     /// The time from the start of one round to the next.
-    every: Span,
+    every: Option<Span>,
+}
+
+impl Repeat {
+    fn of(schedule: &Value) -> Result<Repeat, String> {
+        let Some(table) = schedule.get(REPEAT) else { return Ok(Repeat::default()) };
+        let repeat = fields(table.clone(), &["rounds", "every", "runs"]).and_then(typed);
+        match repeat.map_err(|error| format!("`{REPEAT}`: {error}"))? {
+            Repeat { rounds: Some(_), every: None, .. } => Err(format!("`{REPEAT}`: missing field `every`")),
+            Repeat { rounds: None, every: Some(_), .. } | Repeat { rounds: None, runs: None, .. } => {
+                Err(format!("`{REPEAT}`: missing field `rounds`"))
+            }
+            repeat => Ok(repeat),
+        }
+    }
 }
 
 /// A schedule as read from its file.
@@ -62,6 +83,26 @@ impl ScheduleFile {
         read().map_err(|error: String| format!("{}: {error}", path.display()))
     }
 
+    /// Returns the greatest number of runs of its test.
+    ///
+    /// # Errors
+    /// If its table `repeat` is invalid. The error begins with the path.
+    pub fn runs(&self) -> Result<u32, String> {
+        let repeat = Repeat::of(&self.value).map_err(|error| format!("{}: {error}", self.path.display()))?;
+        Ok(repeat.runs.map_or(1, NonZeroU32::get))
+    }
+
+    /// Returns the nemeses without whose effect a run can still be valid.
+    ///
+    /// # Errors
+    /// If they are no list of names of nemeses. The error begins with the path.
+    pub fn optional_nemeses(&self) -> Result<Vec<String>, String> {
+        let Some(names) = self.value.get(OPTIONAL) else { return Ok(Vec::new()) };
+        let names = Vec::<String>::deserialize(names).map_err(|error| error.to_string());
+        let known = names.and_then(|names| registry::nemeses().find_all("nemesis", &names));
+        known.map_err(|error| format!("{}: `{OPTIONAL}`: {error}", self.path.display()))
+    }
+
     /// Returns the faults for a test.
     ///
     /// # Errors
@@ -75,7 +116,17 @@ impl ScheduleFile {
 ///
 /// # Errors
 /// If a setting cannot be written as TOML.
-pub fn with_settings(comment: &str, test: &RunSpec, (round, rounds): (&Round, u32)) -> Result<String, String> {
+pub fn with_settings(comment: &str, test: &RunSpec, rounds: (&Round, u32)) -> Result<String, String> {
+    with_rules(comment, test, rounds, &TestRules::ONE_RUN)
+}
+
+/// As [`with_settings`], for a test with these rules.
+pub(crate) fn with_rules(
+    comment: &str,
+    test: &RunSpec,
+    (round, rounds): (&Round, u32),
+    rules: &TestRules,
+) -> Result<String, String> {
     let command = reproduce(test, "--schedule -");
     let mut options = Options::parse(command.split_once(" test ").map_or("", |(_, options)| options))?;
     // The file is meant to be kept beside the system's own.
@@ -87,11 +138,14 @@ pub fn with_settings(comment: &str, test: &RunSpec, (round, rounds): (&Round, u3
     let settings = Table::try_from(&options).map(|settings| Table::from_iter([(SETTINGS.to_owned(), settings.into())]));
     let schedule = Schedule { epoch: None, ..Schedule::of(0, &round.faults, &BTreeMap::new()) };
     let printable = |line: &str| format!("# {}\n", line.replace(char::is_control, " "));
+    let [runs, rounds] = [rules.runs, rounds].map(|count| if count > 1 { NonZeroU32::new(count) } else { None });
+    let repeat = Repeat { runs, rounds, every: rounds.map(|_| Span(round.length)) };
     let repeat =
-        NonZeroU32::new(rounds).filter(|_| rounds > 1).map(|rounds| Repeat { rounds, every: Span(round.length) });
-    let repeat = repeat.map(|repeat| toml::to_string(&BTreeMap::from([(REPEAT, repeat)])));
+        if repeat == Repeat::default() { None } else { Some(toml::to_string(&BTreeMap::from([(REPEAT, repeat)]))) };
     let settings = settings.and_then(|settings| toml::to_string(&settings));
-    let parts = [Some(toml::to_string(&schedule)), repeat, Some(settings)];
+    let optional = BTreeMap::from([(OPTIONAL, &rules.optional_nemeses)]);
+    let optional = if rules.optional_nemeses.is_empty() { None } else { Some(toml::to_string(&optional)) };
+    let parts = [optional, Some(toml::to_string(&schedule)), repeat, Some(settings)];
     let parts = parts.into_iter().flatten().collect::<Result<Vec<_>, _>>().map_err(|error| error.to_string())?;
     Ok(comment.lines().map(printable).collect::<String>() + &parts.join("\n"))
 }
@@ -101,11 +155,10 @@ pub fn with_settings(comment: &str, test: &RunSpec, (round, rounds): (&Round, u3
 /// # Errors
 /// If the schedule is invalid. The error is a sentence that names the fault and its field, and the nearest valid choice.
 pub fn parse(value: Value, test: &RunSpec, targets: Targets) -> Result<Vec<PlannedFault>, String> {
-    let repeat = value.get(REPEAT).map(|repeat| fields(repeat.clone(), &["rounds", "every"]).and_then(typed));
-    let repeat: Option<Repeat> = repeat.transpose().map_err(|error| format!("`{REPEAT}`: {error}"))?;
+    let repeat = Repeat::of(&value)?;
     let schedule = schedule(value)?;
     let faults = schedule.plan(test, targets)?;
-    let Some(Repeat { rounds, every: Span(length) }) = repeat else { return Ok(faults) };
+    let Repeat { rounds: Some(rounds), every: Some(Span(length)), .. } = repeat else { return Ok(faults) };
     let limit = Duration::from_millis(test.time_limit_ms);
     if length.is_zero() || length > limit {
         return Err(format!(
@@ -135,8 +188,8 @@ fn json(text: &str) -> Result<Value, String> {
 }
 
 fn schedule(value: Value) -> Result<Schedule, String> {
-    let mut top: Map<String, Value> = fields(value, &[&Schedule::FIELDS[..], &[SETTINGS, REPEAT]].concat())?;
-    top.retain(|name, _| ![SETTINGS, REPEAT].contains(&name.as_str()));
+    let mut top: Map<String, Value> = fields(value, &[&Schedule::FIELDS[..], &[SETTINGS, REPEAT, OPTIONAL]].concat())?;
+    top.retain(|name, _| ![SETTINGS, REPEAT, OPTIONAL].contains(&name.as_str()));
     let faults = match top.remove("faults") {
         Some(Value::Array(faults)) => faults,
         Some(_) => {
@@ -248,6 +301,24 @@ mod tests {
         let fixed = plan(&fault, 3);
         assert_eq!(Vec::from_iter(fixed.iter().map(|fault| fault.random)), [7; 3]);
         assert_eq!(fixed[2].parameters, fixed[0].parameters);
+    }
+
+    #[test]
+    fn runs_need_no_rounds_but_rounds_need_their_length() {
+        let runs = |table: &str| {
+            let schedule = toml::<Value>(&format!("[repeat]\n{table}")).expect("TOML");
+            Repeat::of(&schedule).map(|repeat| repeat.runs.map(NonZeroU32::get))
+        };
+        assert_eq!(runs("runs = 4"), Ok(Some(4)));
+        assert_eq!(runs("rounds = 2\nevery = '1s'"), Ok(None));
+        for (table, error) in [
+            ("runs = 4\nrounds = 2", "missing field `every`"),
+            ("runs = 4\nevery = '1s'", "missing field `rounds`"),
+            ("runs = 0", "`runs`"),
+            ("run = 4", "did you mean `runs`?"),
+        ] {
+            assert!(runs(table).is_err_and(|said| said.contains(error)), "{table}");
+        }
     }
 
     #[test]

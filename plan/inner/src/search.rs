@@ -19,7 +19,7 @@ use whitewater_model::{
     store::read_text,
     test::{HEALTH, RunSpec, Test},
 };
-use whitewater_search::search::{self, Accepted, Finding, Settings, Space, Variants};
+use whitewater_search::search::{self, Accepted, Finding, Settings, Space, TestRules, Variants};
 
 /// The settings of a system's file that a search keeps. The system may not work with another number of nodes, or survive
 /// other faults.
@@ -137,8 +137,19 @@ impl search::Planner for VariantPlanner {
         Ok((test.with(|base| Test { replay_of: None, ..base }), Round { faults, length }))
     }
 
-    fn test_file(&self, comment: &str, test: &RunSpec, rounds: (&Round, u32)) -> Result<String, String> {
-        schedule::with_settings(comment, test, rounds)
+    fn test_file(
+        &self,
+        comment: &str,
+        test: &RunSpec,
+        rounds: (&Round, u32),
+        rules: &TestRules,
+    ) -> Result<String, String> {
+        schedule::with_rules(comment, test, rounds, rules)
+    }
+
+    fn saved_test(&self, file: &Path, seed: u64) -> Result<(RunSpec, Vec<PlannedFault>), String> {
+        let schedule = Some(file.to_owned());
+        crate::plan(&Options::new(TestOptions { schedule, seed: Some(seed), ..TestOptions::default() }))
     }
 
     fn start_command(&self) -> &str {

@@ -52,7 +52,24 @@ fn events(state: &State) -> String {
     format!("the nodes showed {all}, such as log lines; faults were timed to hit {hit} of them")
 }
 
-/// Returns how often a finding was seen, and how reliable its saved test is.
+/// Returns the words that follow `the saved test`: how often it has failed, and whether the user can rely on it.
+fn saved_test(finding: &Finding, position: usize) -> String {
+    let Some(saved) = finding.saved_test(position) else {
+        return "has not been run, so it may pass although the bug is there".to_owned();
+    };
+    let mut failed =
+        format!("failed in {} of {}", saved.failed.shown, plural(saved.failed.trials.into(), "run", "runs"));
+    if saved.failed_otherwise > 0 {
+        failed += &format!(", and in {} more for another reason", saved.failed_otherwise);
+    }
+    if saved.is_reliable {
+        format!("{failed}; it makes up to {}", plural(saved.runs.into(), "run", "runs"))
+    } else {
+        format!("does not fail reliably: it {failed}, so it may pass although the bug is there")
+    }
+}
+
+/// Returns how often a finding was seen, and how often it came back.
 fn evidence(finding: &Finding) -> String {
     let (trials, faults) =
         (plural(finding.trials, "trial", "trials"), plural(finding.faults as u64, "fault", "faults"));
@@ -66,7 +83,7 @@ fn evidence(finding: &Finding) -> String {
         format!("came back in {} of {}", rate.shown, plural(rate.trials.into(), "replay", "replays"))
     });
     let rounds = if finding.rounds > 1 {
-        format!("; the saved test repeats its faults {} times", finding.rounds)
+        format!("; each run of the saved test repeats its faults {} times", finding.rounds)
     } else {
         String::new()
     };
@@ -159,7 +176,7 @@ pub fn write_junit(state: &State, path: &Path) -> Result<(), String> {
     let whole =
         Ended { duration: Duration::from_secs_f64(state.spent_s), ..case("search".to_owned(), exit, reason, details) };
     let findings = state.findings.iter().flat_map(|finding| {
-        finding.cases.iter().map(|one| {
+        finding.cases.iter().enumerate().map(|(position, one)| {
             let variant = one.observed.variant.as_ref().map(|name| format!(", in the variant {name}"));
             // A symptom that an earlier version has stored has no case, and may not be accepted.
             let is_accepted =
@@ -168,7 +185,13 @@ pub fn write_junit(state: &State, path: &Path) -> Result<(), String> {
                 finding.signature.to_string() + &variant.unwrap_or_default(),
                 if is_accepted { Exit::Valid } else { finding.exit_unless_accepted() },
                 one.observed.summary.clone(),
-                format!("{}\n{}\n{}", finding.name_of(one), evidence(finding), one.reproduce),
+                [
+                    finding.name_of(one),
+                    evidence(finding),
+                    format!("the saved test {}", saved_test(finding, position)),
+                    one.reproduce.clone(),
+                ]
+                .join("\n"),
             )
         })
     });
@@ -236,6 +259,26 @@ mod tests {
         assert!(page.contains("&lt;no answer&gt;") && page.contains("entry 1 matches nothing"));
         for report in [page, junit, brief_text(&state, folder.path())] {
             assert!(report.contains("in the variant safe") && report.contains("again"), "{report}");
+        }
+    }
+
+    #[test]
+    fn each_report_says_how_often_the_saved_test_failed() {
+        let saved = |shown, is_reliable| {
+            let failed = json!({"shown": shown, "trials": 8});
+            json!([{"case": 0, "failed": failed, "failed_otherwise": 0, "runs": 13, "is_reliable": is_reliable}])
+        };
+        for (saved, words) in [
+            (json!([]), "has not been run"),
+            (saved(4, true), "failed in 4 of 8 runs; it makes up to 13 runs"),
+            (saved(1, false), "does not fail reliably: it failed in 1 of 8 runs"),
+        ] {
+            let saved_tests = serde_json::from_value(saved).expect("a list");
+            let findings = vec![Finding { saved_tests, ..crash(1, "no log", "load", 1.0) }];
+            let state = State { findings, ..State::default() };
+            for report in [brief_text(&state, Path::new("none")), page::page(&state, Path::new("none"), None)] {
+                assert!(report.contains(words) && report.contains("findings/1/test.toml"), "{report}");
+            }
         }
     }
 

@@ -5,7 +5,7 @@ use super::{
     entry::{Entry, Member, entries},
     events, evidence,
     progress::Progress,
-    trend, undecided, warnings,
+    saved_test, trend, undecided, warnings,
 };
 use crate::{
     Explanation, Headline, Question, glossary,
@@ -117,6 +117,7 @@ fn member(member: &Member, folder: &Path) -> Markup {
         @if let Some(lead) = Lead::read(&run) { (explanation::command("the steps that led to it", &lead.command)) }
         (explanation::command("run it again", &member.case().reproduce))
         p { a href={ (link) "/run/report.html" } { "Report of its run" } " · " a href={ (link) "/test.toml" } { "Saved test" } }
+        p { "The saved test " (saved_test(finding, member.position)) "." }
         details {
             summary { "How the search found it" }
             p { (finding.name_of(member.case())) ": " (prose(&member.case().observed.summary)) }

@@ -5,7 +5,7 @@ use super::{
     entry::{Entry, Member, entries},
     events, evidence, headline, page, points,
     progress::Progress,
-    sources, trend, undecided, unshrunk, warnings, worlds,
+    saved_test, sources, trend, undecided, unshrunk, warnings, worlds,
 };
 use crate::{
     Headline,
@@ -95,13 +95,23 @@ fn entry(Entry { first, others }: &Entry, folder: &Path, is_verbose: bool) -> St
             lead.unwrap_or_else(|| Lead { cause: None, command: first.case().reproduce.clone() });
         text.extend(cause.map(indented));
         text += &format!("     {command}\n");
+        text += &offered_test(first, folder);
     }
     for (member, relation) in others {
         text += &beside("   · ", &member.subheading(*relation, first, folder));
         text += &format!("     {}\n", from_here(member.run(folder).path()).display());
-        text.extend(is_verbose.then(|| details(member)));
+        if is_verbose {
+            text += &details(member);
+            text += &offered_test(member, folder);
+        }
     }
     text
+}
+
+fn offered_test(member: &Member, folder: &Path) -> String {
+    let file = member.finding.folder(folder, member.position).join("test.toml");
+    let sentence = format!("the saved test {}:", saved_test(member.finding, member.position));
+    format!("{}     {}\n", beside("     ", &sentence), from_here(&file).display())
 }
 
 fn details(member: &Member) -> String {

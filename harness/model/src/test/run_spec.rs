@@ -27,8 +27,8 @@ pub struct RunSpec {
     /// The names of the [features](crate::features) that the run uses, in alphabetical order.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub features: Vec<String>,
-    /// Set in the replay of a failure: the nemeses that had no effect in the recorded run, and need none now. It is no
-    /// input of a simulation.
+    /// The nemeses that need no effect: those that had none in the failure that this run replays, or those that its schedule
+    /// calls optional. It is no input of a simulation.
     #[serde(skip)]
     pub idle_nemeses: Vec<String>,
     /// Allows a simulation to use checkpoints. It is no input of the simulation, and `None` is a cold start.

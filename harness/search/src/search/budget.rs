@@ -14,6 +14,9 @@ pub(super) const EARLY_TRIAGE_SHARE: f64 = 0.25;
 const ADVANCE_PARTS: u32 = 4;
 /// One trial should take at most one of so many parts of the budget.
 pub(super) const TRIAL_PARTS: u32 = 8;
+/// The runs of the saved tests get one of so many parts of the budget. If more is left, they may take this time in any case.
+const SAVED_TESTS_PARTS: u32 = 8;
+const SAVED_TESTS_TIME: Duration = Duration::from_secs(30);
 
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
@@ -29,6 +32,8 @@ pub(super) struct Budget {
     time: Duration,
     /// The time for real trials, which the budget lacks while the trials are deterministic.
     pub reserved: Duration,
+    /// The time that the trials leave for the runs of the saved tests.
+    for_saved_tests: Duration,
     /// The number of all trials after which no source gets another one.
     pub last_trial: Option<u64>,
     /// The time of the searches that this one continues, in seconds.
@@ -43,6 +48,7 @@ impl Budget {
             start: Instant::now(),
             time: limits.time,
             reserved: Duration::ZERO,
+            for_saved_tests: Duration::ZERO,
             last_trial: limits.trials.map(|trials| earlier_trials.saturating_add(trials)),
             earlier_s,
             triage: Duration::ZERO,
@@ -58,7 +64,21 @@ impl Budget {
     }
 
     pub fn left(&self) -> Duration {
-        if self.counts_trials() { self.time } else { self.total().saturating_sub(self.start.elapsed()) }
+        if self.counts_trials() {
+            self.time
+        } else {
+            self.total().saturating_sub(self.start.elapsed() + self.for_saved_tests)
+        }
+    }
+
+    pub fn reserve_for_saved_tests(&mut self, expected: Duration) {
+        self.for_saved_tests = expected.min(self.time / SAVED_TESTS_PARTS);
+    }
+
+    /// Returns the time by which the runs of the saved tests have to end, if they begin now.
+    pub fn end_of_saved_tests(&self) -> Option<Instant> {
+        let left = self.time.saturating_sub(self.start.elapsed());
+        self.deadline(left.min(SAVED_TESTS_TIME.max(self.time / SAVED_TESTS_PARTS)))
     }
 
     pub fn left_for_triage(&self, share: f64) -> Duration {

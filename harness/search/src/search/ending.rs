@@ -1,7 +1,7 @@
 //! The end of a trial: everything that it has shown is counted, and its run is kept or deleted.
 
 use super::{
-    Finding, Observed, Search,
+    Finding, Observed, Search, TestRules,
     branches::start_of,
     calibration::rate_of,
     checked::Checked,
@@ -180,7 +180,7 @@ impl Search<'_> {
         let Proposal { test, faults, .. } = proposal;
         let round = Round { faults: faults.clone(), length: Duration::from_millis(test.time_limit_ms) };
         run.map_or(Ok(()), |run| saved::keep_run(run, &folder))?;
-        self.write_test(&folder, reason, test, (&round, 1))
+        saved::write_test(self.variants.first(), &folder, reason, test, (&round, 1), &TestRules::ONE_RUN)
     }
 
     fn count_results(&mut self, proposal: &Proposal, outcome: &Outcome, checked: Checked) {

@@ -58,13 +58,13 @@ use crate::{
 pub use budget::Limits;
 pub use calibration::Measurements;
 pub use functions::reached_in;
-pub use planner::{Planner, Settings};
+pub use planner::{Planner, Settings, TestRules};
 pub use run::{Listener, Search};
 pub use sources::source_names;
 pub use space::Space;
 pub use state::{
-    Account, Case, Coverage, Finding, Group, Moments, PointRow, Points, SourceRow, State, Tally, Undecided, merge,
-    read_parts,
+    Account, Case, Coverage, Finding, Group, Moments, PointRow, Points, SavedTest, SourceRow, State, Tally, Undecided,
+    merge, read_parts,
 };
 pub use triage::{Accepted, MESSAGES_MAX, Observed, PRINTED_MAX, Signature, cause, printed_folder};
 pub use trial::Trial;

@@ -15,9 +15,32 @@ pub trait Planner {
     /// Returns the test of the run in this folder, and its faults.
     fn recorded(&self, run: &Path) -> Result<(RunSpec, Round), String>;
     /// Returns the text of a file that repeats a test with so many rounds. It begins with this comment.
-    fn test_file(&self, comment: &str, test: &RunSpec, rounds: (&Round, u32)) -> Result<String, String>;
+    fn test_file(
+        &self,
+        comment: &str,
+        test: &RunSpec,
+        rounds: (&Round, u32),
+        rules: &TestRules,
+    ) -> Result<String, String>;
+    /// Returns one run of such a file, as the user would get it with this seed.
+    fn saved_test(&self, _file: &Path, _seed: u64) -> Result<(RunSpec, Vec<PlannedFault>), String> {
+        Err("this planner cannot read its files".to_owned())
+    }
     /// Returns the words with which the user starts the program.
     fn start_command(&self) -> &str;
+}
+
+/// What the file of a test says besides its settings and its faults.
+#[derive(Clone, Debug)]
+pub struct TestRules {
+    /// The greatest number of runs.
+    pub runs: u32,
+    /// The nemeses without whose effect a run can still be valid.
+    pub optional_nemeses: Vec<String>,
+}
+
+impl TestRules {
+    pub const ONE_RUN: TestRules = TestRules { runs: 1, optional_nemeses: Vec::new() };
 }
 
 /// The settings that a search has drawn for a trial. `None` leaves a setting as it is.

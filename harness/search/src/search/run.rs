@@ -11,7 +11,7 @@ use super::{
     judge::Stop,
     state::{Checkpoint, Gap},
     strategy::Running,
-    triage::{Triage, saved},
+    triage::{Triage, rehearsal, saved},
     variants::whole_seconds,
 };
 use crate::{
@@ -52,6 +52,8 @@ pub struct Search<'a> {
     pub(super) accepted: Accepted,
     /// The names of the sources that propose trials. If there is none, all do.
     pub sources: Vec<String>,
+    /// Whether the search ends with runs of its saved tests.
+    pub runs_saved_tests: bool,
     pub state: State,
     pub folder: PathBuf,
     _lock: File,
@@ -96,6 +98,7 @@ impl<'a> Search<'a> {
             comparison: None,
             accepted,
             sources: Vec::new(),
+            runs_saved_tests: false,
             state,
             folder,
             calibration: Calibration::default(),
@@ -172,7 +175,11 @@ impl<'a> Search<'a> {
         }
         self.state.is_finished = !self.listener.is_interrupted();
         self.state.unused_s = if self.budget.counts_trials() { 0.0 } else { self.budget.left().as_secs_f64() };
-        self.save_all()
+        self.save_all()?;
+        if self.state.is_finished {
+            rehearsal::run(self, series)?;
+        }
+        self.save()
     }
 
     /// Measures the system in the world of the present variants, and runs trials there until the budget is spent.
@@ -256,6 +263,7 @@ impl<'a> Search<'a> {
             self.accepted.mark(finding);
             self.listener.found(finding.exit());
         }
+        self.budget.reserve_for_saved_tests(rehearsal::expected_time(self));
         let left_out =
             self.variants.left_out.iter().map(|(name, why)| format!("the variant {name} is left out: {why}"));
         let wide = self.accepted.too_wide(&self.state.findings, self.variants.first().usual.variant.is_some());

@@ -4,10 +4,12 @@ mod accepting;
 #[allow(clippy::disallowed_types)]
 mod branches;
 mod budget;
+mod checked;
 mod drawing;
 mod jobs;
 mod judgement;
 mod made_up;
+mod saved_tests;
 mod stored;
 mod whole;
 

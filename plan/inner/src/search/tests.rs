@@ -160,12 +160,17 @@ fn the_file_of_a_trial_repeats_it() {
     let planner = VariantPlanner { planner: Rc::new(Planner::new(&options).expect("a planner")), variant: None };
     let Trial { test, faults, .. } = draw(&space("--nemesis kill,partition"), 1, &[]);
     let round = Round { faults, length: Duration::from_millis(test.time_limit_ms) };
+    let rules = TestRules { runs: 7, optional_nemeses: vec!["kill".to_owned()] };
     let file = tempfile::NamedTempFile::new().expect("a file");
-    fs::write(&file, search::Planner::test_file(&planner, "a comment", &test, (&round, 1)).expect("a text"))
+    fs::write(&file, search::Planner::test_file(&planner, "a comment", &test, (&round, 1), &rules).expect("a text"))
         .expect("room");
     let options = Options::new(TestOptions { schedule: Some(file.path().to_owned()), ..TestOptions::default() });
     let (again, faults) = crate::plan(&options).expect("a plan");
     assert_eq!(faults, round.faults);
+    let of_file = Planner::new(&options).expect("a planner");
+    assert_eq!((of_file.runs(), &again.idle_nemeses), (Ok(7), &rules.optional_nemeses));
+    let (second, faults) = of_file.later_run(&again, 2).expect("a plan");
+    assert!(second.seed != again.seed && faults == round.faults);
     let load =
         |test: RunSpec| (test.workload.clone(), test.nodes, test.concurrency, test.rate, test.operation_timeout_ms);
     assert_eq!(load(again), load(test));

@@ -10,12 +10,13 @@ use crate::{
     cluster::Cluster,
     future::join_all,
     history::{Effect, Fault},
+    nemesis::has_stopped_drivers,
     world::OwnEnd,
 };
 use futures_util::{FutureExt as _, StreamExt as _, stream};
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::OnceLock,
+    sync::{OnceLock, atomic::Ordering::Relaxed},
     time::{Duration, Instant},
 };
 use tokio::sync::{Mutex, mpsc, watch};
@@ -168,6 +169,7 @@ impl<'a> NemesisContext<'a> {
         if let Err(why) = self.carry_out(planned, &mut fault).await {
             fault.evidence.note = why;
         }
+        self.cluster.activity.are_commands_stopped.fetch_or(has_stopped_drivers(&fault), Relaxed);
         self.reach(fault.id, Stage::Over);
         if fault.started.is_some() {
             self.sink.healed(&fault)

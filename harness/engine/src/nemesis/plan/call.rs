@@ -42,6 +42,12 @@ pub const DRIVERS: Parameter = Parameter {
     allowed: Domain::Words(&["go-on", STOP]),
     drawn: Domain::Words(&["go-on"]),
 };
+/// The same for every kind of fault. It is never drawn.
+pub(super) const LATER_DRIVERS: Parameter = Parameter {
+    summary: "whether commands go on starting after the fault, or only the checks at the end follow",
+    drawn: Domain::Name,
+    ..DRIVERS
+};
 /// A parameter that every kind of fault can have. Writes are no [`Event`], because that type cannot gain variants.
 pub const BEFORE_WRITE: Parameter = Parameter::new(
     "before_write",
@@ -120,7 +126,7 @@ impl PlannedFault {
         }
     }
 
-    /// Lets no driver start after the error of this fault.
+    /// Lets no driver start after the error of this fault, or after the end of another kind of fault.
     #[doc(hidden)]
     pub fn stop_drivers(&mut self) {
         self.parameters.set(DRIVERS.name, Value::Word(STOP));

@@ -3,7 +3,7 @@
 
 use super::{
     Aim, Aims, EPISODE, Event, FAMILIES, Family, FaultKind, Need, Parameter, Parameters, PlannedFault, Target, Wait,
-    call::BEFORE_WRITE,
+    call::{BEFORE_WRITE, LATER_DRIVERS},
     contract::breach,
     message::AT_MESSAGE,
     role::{ROLE, nodes_of_role},
@@ -21,7 +21,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use std::{collections::BTreeMap, time::Duration};
 
 /// The parameters that a fault of any kind can have.
-static GENERAL: [Parameter; 4] = [ROLE, EPISODE, BEFORE_WRITE, AT_MESSAGE];
+static GENERAL: [Parameter; 5] = [ROLE, EPISODE, BEFORE_WRITE, AT_MESSAGE, LATER_DRIVERS];
 
 /// The longest duration that a fault can have.
 const DURATION_MAX: Duration = Duration::from_secs(24 * 3600);

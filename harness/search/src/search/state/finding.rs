@@ -55,7 +55,28 @@ pub struct Finding {
     pub faults: usize,
     #[serde(default)]
     pub rounds: u32,
+    /// The saved tests that the search has run.
+    #[doc(hidden)]
+    #[serde(default)]
+    pub saved_tests: Vec<SavedTest>,
     pub reproduce: String,
+}
+
+/// How the saved test of a case did when the search ran it.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct SavedTest {
+    /// The position of the case.
+    pub case: usize,
+    /// The single runs, each with another seed, and those of them that showed the finding.
+    pub failed: Rate,
+    /// The runs that did not show it, and did not pass either.
+    pub failed_otherwise: u32,
+    /// The greatest number of runs that the file asks for.
+    pub runs: u32,
+    /// Whether so many runs are unlikely to miss the finding.
+    pub is_reliable: bool,
 }
 
 /// One symptom of a finding in one variant, as its saved run shows it.
@@ -102,6 +123,7 @@ impl Finding {
             is_accepted: false,
             faults: 0,
             rounds: 1,
+            saved_tests: Vec::new(),
             reproduce: String::new(),
             cases: vec![Case::new(observed)],
         }
@@ -109,6 +131,12 @@ impl Finding {
 
     pub fn first(&self) -> &Observed {
         &self.cases[0].observed
+    }
+
+    /// Returns the runs of the test of the case at this position, or `None` if it has not been run.
+    #[doc(hidden)]
+    pub fn saved_test(&self, position: usize) -> Option<&SavedTest> {
+        self.saved_tests.iter().find(|saved| saved.case == position)
     }
 
     pub(in crate::search) fn kept_features(&self) -> &[String] {

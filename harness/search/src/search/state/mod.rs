@@ -22,7 +22,7 @@ pub(super) use account::{End, Shown};
 pub(super) use branching::{Cause, Difference, Suspect};
 pub(super) use checkpoint::Checkpoint;
 pub use coverage::{Coverage, Tally};
-pub use finding::{Case, Finding};
+pub use finding::{Case, Finding, SavedTest};
 pub(super) use gaps::Gap;
 pub use merge::{merge, read_parts};
 pub use moments::Moments;
@@ -349,6 +349,8 @@ impl State {
                     kept.cases[position].is_accepted &= case.is_accepted;
                 } else {
                     moved.push((from, kept.cases.len()));
+                    kept.saved_tests
+                        .extend(gone.saved_test(from).map(|saved| SavedTest { case: kept.cases.len(), ..*saved }));
                     kept.cases.push(case.clone());
                 }
             }

@@ -7,8 +7,8 @@ use crate::{
     history::{Effect, Fault},
     nemesis::{self, PlannedFault, Round, Schedule, Targets},
     search::{
-        Accepted, Finding, Limits, Listener, Measurements, Planner, Search, Settings, Space, State, Variants,
-        cost::Cost, merge, read_parts, task::Task,
+        Accepted, Finding, Limits, Listener, Measurements, Planner, Search, Settings, Space, State, TestRules,
+        Variants, cost::Cost, merge, read_parts, task::Task,
     },
     series::{Outcome, Proposal},
     span::Span,
@@ -53,8 +53,21 @@ impl Planner for Plain {
         Ok((test, Round { faults, length }))
     }
 
-    fn test_file(&self, comment: &str, test: &RunSpec, _rounds: (&Round, u32)) -> Result<String, String> {
-        Ok(format!("{comment}\nnemeses: {}", test.nemesis.join(" ")))
+    fn test_file(
+        &self,
+        comment: &str,
+        test: &RunSpec,
+        rounds: (&Round, u32),
+        rules: &TestRules,
+    ) -> Result<String, String> {
+        let (runs, nemeses) = (rules.runs, test.nemesis.join(" "));
+        Ok(format!("{comment}\nruns: {runs}\nrounds: {}\nnemeses: {nemeses}", rounds.1))
+    }
+
+    /// The test has the text of its file as its command.
+    fn saved_test(&self, file: &Path, seed: u64) -> Result<(RunSpec, Vec<PlannedFault>), String> {
+        let reproduce = fs::read_to_string(file).map_err(|error| error.to_string())?;
+        Ok((self.usual.with(|base| Test { seed, reproduce, ..base }), Vec::new()))
     }
 
     fn start_command(&self) -> &str {

@@ -64,7 +64,7 @@ impl Search<'_> {
             self.replace_first(number, shown, run.folder)?;
             shrinking.test.features.clone_from(&test.features);
             let Shrinking { test, reduction, .. } = &shrinking;
-            self.save_test((number, 0), test, (&reduction.best.round, reduction.rounds_to_save()))?;
+            self.save_test((number, 0), test, (&reduction.best.round, reduction.best.rounds))?;
         }
         self.state.finding(number).features = Some(shrinking.features.result());
         self.triage.shrinking.insert(number, shrinking);

@@ -1,18 +1,19 @@
 //! How a violation becomes a finding: it is compared with the known ones, saved, shrunk and replayed.
 
 use crate::{
-    checker::{AvailabilityRule, Checker, Results},
+    checker::Results,
     exit::Failure,
     nemesis::{PlannedFault, Round},
     search::{
         Accepted, Attempt, Case, Finding, Observed, Reduction, Search,
         triage::{
-            limits::LONG_FAIL_OVERS,
+            draft::Draft,
             saved::{self, trial},
         },
     },
     series::Proposal,
     shrink::features::FeatureReduction,
+    statistics::Rate,
     store::{RunDir, Subject, read_json},
     test::{RunSpec, Test},
     verdict::save_subject,
@@ -22,7 +23,6 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     mem,
     path::{Path, PathBuf},
-    time::Duration,
 };
 
 /// A candidate is tried only if so many trials of its length fit into the rest of the share, one after the other.
@@ -120,7 +120,7 @@ impl Search<'_> {
         let seen_ns = observed.time.filter(|_| observed.symptom.is_safety());
         let mut reduction = Reduction::without(&round, seen_ns, &never_begun(&round, &folder));
         reduction.is_exact = test.deterministic;
-        self.save_test((number, position), &test, (&reduction.best.round, reduction.rounds_to_save()))?;
+        self.save_test((number, position), &test, (&reduction.best.round, reduction.best.rounds))?;
         if position == 0 {
             self.triage
                 .shrinking
@@ -133,36 +133,21 @@ impl Search<'_> {
         &mut self,
         (number, position): (u32, usize),
         test: &RunSpec,
-        (round, mut rounds): (&Round, u32),
+        (round, rounds): (&Round, u32),
     ) -> Result<(), Failure> {
         // The replays of a missed limit had more time to recover.
-        let test = &test.with(|base| Test { recovery_ms: self.usual_recovery_ms(test), ..base });
+        let test = test.with(|base| Test { recovery_ms: self.usual_recovery_ms(test), ..base });
         let (folder, finding) = (self.folder_of(number, position), self.state.finding(number));
-        let round = &mut round.clone();
-        // After a repair, the next round could begin too soon for the test to judge availability.
-        if finding.cases[position].observed.symptom.checker == AvailabilityRule.name() {
-            let whole = round.length * rounds;
-            round.length += test.fail_over() * LONG_FAIL_OVERS;
-            rounds = (whole.div_duration_f64(round.length) as u32).max(1);
-        }
-        // A node that stays down until the checks needs time for its commands before the next round.
-        let lasting =
-            round.faults.iter().filter(|it| it.awaits_node()).map(|it| Duration::from_nanos(it.end_ns - it.start_ns));
-        if let Some(lasting) = lasting.max().filter(|lasting| *lasting >= round.length) {
-            let whole = round.length * rounds;
-            round.length += lasting + test.fail_over();
-            rounds = (whole.div_duration_f64(round.length) as u32).max(1);
-        }
-        // Only the first round would have a first start.
-        if test.faults_at_start {
-            rounds = 1;
-        }
+        let results: Results = read_json(&RunDir::new(folder.join(saved::RUN)).results()).unwrap_or_default();
+        let draft = Draft::new(finding.cases[position].observed.clone(), test, (round, rounds), &results.faults);
+        let rounds = draft.known_rounds();
         if position == 0 {
             (finding.faults, finding.rounds) = (round.faults.len(), rounds);
         }
-        let Observed { signature, summary, .. } = &finding.cases[position].observed;
-        let head = format!("{signature}\n{summary}");
-        self.write_test(&folder, &head, test, (round, rounds))
+        finding.saved_tests.retain(|saved| saved.case != position);
+        draft.write(self.variants.first(), &folder, rounds, Rate::default())?;
+        self.triage.drafts.keep(draft, &self.state.findings);
+        Ok(())
     }
 
     /// Returns the next trial of a finding, if one fits into the rest of the share.
@@ -258,7 +243,7 @@ impl Search<'_> {
                 if reduction.best.round.faults.is_empty() { "no fault" } else { &format!("at most {faults}{rounds}") };
             self.say(&format!("finding {number} needs {need}"));
         }
-        self.save_test((number, 0), &shrinking.test, (&reduction.best.round, reduction.rounds_to_save()))?;
+        self.save_test((number, 0), &shrinking.test, (&reduction.best.round, reduction.best.rounds))?;
         self.triage.shrinking.insert(number, shrinking);
         self.join(number)?;
         self.save()?;
@@ -273,6 +258,7 @@ impl Search<'_> {
         if position > 0 {
             let [from, to] = [0, position].map(|position| finding.folder(&self.folder, position));
             saved::relocate(&from, &to)?;
+            finding.saved_tests.retain(|saved| saved.case != position && saved.case != 0);
             match finding.cases.get_mut(position) {
                 Some(case) => *case = earlier,
                 None => finding.cases.push(earlier),

@@ -6,7 +6,7 @@ use crate::{
     exit::Failure,
     nemesis::Round,
     search::{
-        Observed, Search, Tally,
+        Observed, Search, Tally, TestRules,
         budget::TRIAL_PARTS,
         episode_at,
         state::{Doubt, Shown, Undecided},
@@ -102,7 +102,7 @@ impl Search<'_> {
         let folder = doubt.folder(&self.folder);
         saved::keep_run(run.folder, &folder)?;
         let (test, round) = self.recorded(&folder)?;
-        self.write_test(&folder, &head, &test, (&round, 1))?;
+        saved::write_test(self.variants.first(), &folder, &head, &test, (&round, 1), &TestRules::ONE_RUN)?;
         self.say(&format!("a limit was missed, and replays have to confirm that: {}", doubt.reason()));
         self.begin_replays(&doubt)?;
         self.state.doubts.push(doubt);

@@ -4,12 +4,13 @@
 //!    trial had a load that the system need not bear; such a trial is undecided.
 //! 2. Subsets of the faults are tried, within a share of the budget. The nemeses that remain are part of the finding's
 //!    [`Signature`]. Consequences are no findings: wrong answers after a broken rule in a trace, or an outage after a crash.
-//! 3. The saved test repeats the faults in rounds, the more the rarer the finding is.
+//! 3. The saved test is a short run, which is repeated the more often the rarer the finding is. `rehearsal` measures that.
 //! 4. If the trial had features, those that the finding does not need are removed.
 //! 5. Later trials leave out the nemeses of known findings more and more often, so that these hide no others.
 
 mod accepted;
 mod controls;
+mod draft;
 mod failed_states;
 mod features;
 mod findings;
@@ -17,6 +18,8 @@ mod limits;
 mod longer;
 mod observed;
 mod printed;
+#[allow(clippy::disallowed_methods)]
+pub(super) mod rehearsal;
 #[allow(clippy::disallowed_methods)]
 pub(super) mod saved;
 mod signature;
@@ -50,6 +53,7 @@ use std::{collections::BTreeMap, time::Duration};
 pub(super) struct Triage {
     /// The findings by their numbers.
     pub shrinking: BTreeMap<u32, Shrinking>,
+    pub drafts: draft::Drafts,
     /// The unconfirmed limits by their numbers.
     replays: BTreeMap<u32, Replays>,
     failed_states: Vec<FailedState>,

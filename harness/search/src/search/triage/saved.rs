@@ -4,7 +4,7 @@ use crate::{
     copy::{copy_file, copy_folder},
     exit::Failure,
     nemesis::{PlannedFault, Round, for_schedule},
-    search::{Search, State},
+    search::{Search, Space, State, TestRules},
     series::Proposal,
     shell::{from_here, quote},
     simulation::pack::Manifest,
@@ -18,7 +18,7 @@ use std::{
 };
 
 pub const RUN: &str = "run";
-const TEST: &str = "test.toml";
+pub const TEST: &str = "test.toml";
 
 fn trouble(path: &Path) -> impl Fn(io::Error) -> Failure {
     move |error| Failure::trouble(format!("{}: {error}", path.display()))
@@ -105,6 +105,25 @@ pub fn trial(test: &RunSpec, round: &Round, rounds: u32) -> Proposal {
     Proposal::new("trial", (test, round.repeated(rounds)))
 }
 
+/// Writes the test of a folder, which has so many rounds in each run.
+pub fn write_test(
+    space: &Space,
+    folder: &Path,
+    head: &str,
+    test: &RunSpec,
+    (round, rounds): (&Round, u32),
+    rules: &TestRules,
+) -> Result<(), Failure> {
+    let test = trial(test, round, rounds).test.with(|base| Test {
+        fail_fast: space.allows_fail_fast(),
+        keep_data: space.usual.keep_data,
+        ..base
+    });
+    let round = Round { faults: for_schedule(&round.faults, &*space.system), length: round.length };
+    let text = space.planner.test_file(head, &test, (&round, rounds), rules).map_err(Failure::trouble)?;
+    fs::create_dir_all(folder).and_then(|()| fs::write(folder.join(TEST), text)).map_err(trouble(folder))
+}
+
 impl State {
     /// Returns the runs of the findings that have no packed files.
     pub fn runs_to_pack(&self, search: &Path) -> Vec<RunDir> {
@@ -122,24 +141,6 @@ impl State {
 }
 
 impl Search<'_> {
-    pub(in crate::search) fn write_test(
-        &self,
-        folder: &Path,
-        head: &str,
-        test: &RunSpec,
-        rounds: (&Round, u32),
-    ) -> Result<(), Failure> {
-        let space = self.variants.first();
-        let test = trial(test, rounds.0, rounds.1).test.with(|base| Test {
-            fail_fast: space.allows_fail_fast(),
-            keep_data: space.usual.keep_data,
-            ..base
-        });
-        let round = Round { faults: for_schedule(&rounds.0.faults, &*space.system), length: rounds.0.length };
-        let text = space.planner.test_file(head, &test, (&round, rounds.1)).map_err(Failure::trouble)?;
-        fs::create_dir_all(folder).and_then(|()| fs::write(folder.join(TEST), text)).map_err(trouble(folder))
-    }
-
     /// Returns the test of the run in this folder, and its faults.
     pub(in crate::search) fn recorded(&self, folder: &Path) -> Result<(RunSpec, Round), Failure> {
         self.variants.first().planner.recorded(&folder.join(RUN)).map_err(Failure::trouble)
