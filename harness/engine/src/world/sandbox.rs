@@ -47,8 +47,8 @@ fn files(test: &Test, run: &RunDir) -> Files {
         assertions: run.assertions(),
         host_names: conventions.host_names,
         has_own_locks: conventions.has_own_locks,
-        // Scripts often keep their state at fixed paths there, and a search has several runs at a time.
-        has_own_temporary_folder: test.commands.is_some(),
+        // Programs often keep their state at fixed paths there, which must not reach a later or a concurrent run.
+        has_own_temporary_folder: true,
         needed,
         roots: roots(test),
     }

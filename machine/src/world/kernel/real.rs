@@ -94,7 +94,9 @@ impl Kernel for Real {
             roots::build(&files.roots, containers, &files.run, &Path::to_owned)?;
         }
         if files.has_own_temporary_folder {
-            cover("/tmp", "mode=1777", |_| true)?;
+            for folder in sandbox::TEMPORARY_FOLDERS.into_iter().filter(|folder| Path::new(folder).is_dir()) {
+                cover(folder, "mode=1777", |_| true)?;
+            }
         }
         Ok(())
     }

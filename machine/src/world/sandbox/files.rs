@@ -20,7 +20,7 @@ pub struct Files {
     pub host_names: BTreeMap<String, String>,
     /// Whether each node has an empty folder for locks.
     pub has_own_locks: bool,
-    /// Whether new files in `/tmp` stay in the sandbox.
+    /// Whether new files in `/tmp` and `/var/tmp` stay in the sandbox.
     pub has_own_temporary_folder: bool,
     /// The paths that programs have to see, even in a folder of which each node has its own.
     pub needed: Vec<PathBuf>,

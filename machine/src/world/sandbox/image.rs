@@ -12,7 +12,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-pub(super) const TEMPORARY_FOLDERS: [&str; 2] = ["/tmp", "/var/tmp"];
+pub(in crate::world) const TEMPORARY_FOLDERS: [&str; 2] = ["/tmp", "/var/tmp"];
 
 #[derive(Clone)]
 pub(super) struct Entry {

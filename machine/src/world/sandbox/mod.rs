@@ -23,6 +23,7 @@ pub(super) mod tun;
 mod users;
 
 pub use files::{COMMANDS, Files, Layout, Roots, Source};
+pub(super) use image::TEMPORARY_FOLDERS;
 pub(super) use namespace::Namespace;
 pub use obstacle::Obstacle;
 #[doc(hidden)]
