@@ -9,6 +9,7 @@ use nix::{
     sched::{CloneFlags, setns, unshare},
     unistd::{getgid, getuid},
 };
+use serde::{Deserialize, Serialize};
 use std::{
     any::Any,
     collections::BTreeMap,
@@ -22,6 +23,7 @@ use std::{
     process::Command,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
+use whitewater_image::Account;
 use whitewater_linux::before_exec::{self, Step};
 
 /// The short path of the folders of all nodes. That of a Unix socket has at most 107 bytes.
@@ -48,6 +50,31 @@ const VIEWER: &str = "WHITEWATER_VIEWER";
 pub(crate) const SEARCH_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 /// The defaults in another root folder, where the folders that the machine's variables name are missing.
 const VARIABLES_IN_ROOT: [(&str, &str); 3] = [("PATH", SEARCH_PATH), ("HOME", "/root"), ("TMPDIR", "/tmp")];
+
+/// The variable by which [`Exec::mark`] marks a command. The program does not get it.
+const EXEC: &str = "WHITEWATER_EXEC";
+
+/// The differences of a command in a container from the container's own one, as `docker exec` allows them.
+#[derive(Default, Serialize, Deserialize)]
+#[doc(hidden)]
+pub struct Exec {
+    pub account: Option<Account>,
+    /// Absolute, and UTF-8.
+    pub directory: Option<PathBuf>,
+}
+
+impl Exec {
+    pub fn mark(&self, command: &mut Command) {
+        command.env(EXEC, serde_json::to_string(self).expect("the paths are UTF-8"));
+    }
+
+    /// Removes the mark from a command, and returns it.
+    pub(crate) fn take(command: &mut Command) -> Exec {
+        let exec = variable(command, EXEC).and_then(|json| serde_json::from_slice(json.as_bytes()).ok());
+        command.env_remove(EXEC);
+        exec.unwrap_or_default()
+    }
+}
 
 /// The kind of program that has a view. A kind without a view of its own has that of clients.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

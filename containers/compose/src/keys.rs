@@ -40,6 +40,7 @@ const SERVICE: Keys = &[
     (&["env_file"], Each(&[(&["path", "required", "format"], Translated)])),
     (&["depends_on"], Each(&[(&["condition", "required"], Translated), (&["restart"], FOR_TOOLS)])),
     (&["healthcheck"], Fields(HEALTHCHECK)),
+    (&["post_start", "pre_stop"], Each(HOOK)),
     (&["deploy"], Fields(DEPLOY)),
     (&["networks"], Each(NETWORK)),
     (&["volumes"], Each(VOLUME)),
@@ -70,15 +71,15 @@ const SERVICE: Keys = &[
     (&["runtime"], RefusedUnless(&["runc", "crun"], "Whitewater runs the nodes itself")),
     (&["devices", "device_cgroup_rules", "gpus"], DEVICES),
     (&["external_links", "provider", "models", "use_api_socket", "credential_spec"], EXTERNAL),
-    (
-        &["pre_start", "post_start", "pre_stop"],
-        Refused("hooks do not run, so their work belongs in the entry point or a job"),
-    ),
+    (&["pre_start"], Refused("this hook does not run, so its work belongs in the entry point or a job")),
 ];
 
-const HEALTHCHECK: Keys = &[
-    (&["test", "disable", "interval", "timeout", "retries", "start_period"], Translated),
-    (&["start_interval"], Ignored("Whitewater chooses when to check")),
+const HEALTHCHECK: Keys =
+    &[(&["test", "disable", "interval", "timeout", "retries", "start_period", "start_interval"], Translated)];
+
+const HOOK: Keys = &[
+    (&["command", "user", "working_dir", "environment"], Translated),
+    (&["privileged"], Warned("all nodes have the same rights")),
 ];
 
 const DEPLOY: Keys = &[

@@ -38,6 +38,8 @@ pub struct Service {
     pub scale: Option<Parsed<u32>>,
     pub deploy: Deploy,
     pub restart: String,
+    pub post_start: Vec<Hook>,
+    pub pre_stop: Vec<Hook>,
     pub stop_signal: String,
     pub stop_grace_period: Option<Time>,
     #[serde(rename = "x-whitewater")]
@@ -157,6 +159,7 @@ pub struct Healthcheck {
     pub interval: Option<Time>,
     pub timeout: Option<Time>,
     pub start_period: Option<Time>,
+    pub start_interval: Option<Time>,
     pub retries: Option<Parsed<u32>>,
 }
 
@@ -165,6 +168,18 @@ impl Healthcheck {
         self.disable.0
             || matches!(&self.test, Some(Strings::List(words)) if words.first().is_some_and(|it| it == "NONE"))
     }
+}
+
+#[derive(Deserialize)]
+#[serde(expecting = "a mapping with `command`")]
+pub struct Hook {
+    pub command: Strings,
+    #[serde(default)]
+    pub user: String,
+    #[serde(default)]
+    pub working_dir: String,
+    #[serde(default)]
+    pub environment: BTreeMap<String, Option<String>>,
 }
 
 #[derive(Default, Deserialize)]

@@ -69,13 +69,16 @@ pub(crate) fn document(config: &Config, diff_ids: Value) -> Value {
 fn health_check(config: &Config) -> Option<Value> {
     let mut test = config.health_check.clone()?;
     test.insert(0, "CMD".to_owned());
-    let timeout_ns = config.health_timeout_ms.map(|time| time.saturating_mul(1_000_000));
-    let limit_ns = config.health_limit_ms.unwrap_or_default().saturating_mul(1_000_000);
-    let interval_ns = limit_ns.saturating_sub(timeout_ns.unwrap_or(crate::config::DEFAULT_TIME));
     // Zero stands for the default.
-    Some(
-        json!({ "Test": test, "Interval": interval_ns, "Timeout": timeout_ns.unwrap_or(0), "Retries": u8::from(limit_ns > 0) }),
-    )
+    let in_ns = |ms: Option<u64>| ms.unwrap_or(0).saturating_mul(1_000_000);
+    Some(json!({
+        "Test": test,
+        "Interval": in_ns(config.health_interval_ms),
+        "Timeout": in_ns(config.health_timeout_ms),
+        "StartInterval": in_ns(config.health_start_interval_ms),
+        "StartPeriod": in_ns(config.health_start_period_ms),
+        "Retries": config.health_retries.unwrap_or(0),
+    }))
 }
 
 /// Returns its descriptor.

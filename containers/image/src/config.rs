@@ -9,7 +9,7 @@ use std::{
 };
 
 /// Docker's default for the interval and the timeout of a health check, in ns.
-pub(crate) const DEFAULT_TIME: u64 = 30_000_000_000;
+const DEFAULT_TIME: u64 = 30_000_000_000;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -30,6 +30,11 @@ pub struct Config {
     pub health_limit_ms: Option<u64>,
     /// The time for one check; `None` for the default.
     pub health_timeout_ms: Option<u64>,
+    /// The pauses between checks, the time of the start, and the number of failures; `None` for the defaults.
+    pub health_interval_ms: Option<u64>,
+    pub health_start_interval_ms: Option<u64>,
+    pub health_start_period_ms: Option<u64>,
+    pub health_retries: Option<u64>,
     /// A name such as `SIGQUIT` or `SIGRTMIN+3`.
     pub stop_signal: Option<String>,
 }
@@ -71,6 +76,7 @@ struct HealthCheck {
     interval: u64,
     timeout: u64,
     start_period: u64,
+    start_interval: u64,
     retries: u64,
 }
 
@@ -102,7 +108,11 @@ impl Document {
             volumes: volumes.into_iter().filter(|volume| volume != Path::new("/")).collect(),
             ports: ports.into_iter().collect(),
             health_limit_ms: health_check.is_some().then(|| health.limit_ms()),
-            health_timeout_ms: Some(health.timeout / 1_000_000).filter(|time| *time > 0),
+            health_timeout_ms: stated(health.timeout / 1_000_000),
+            health_interval_ms: stated(health.interval / 1_000_000),
+            health_start_interval_ms: stated(health.start_interval / 1_000_000),
+            health_start_period_ms: stated(health.start_period / 1_000_000),
+            health_retries: stated(health.retries),
             health_check,
             stop_signal: given(settings.stop_signal).as_deref().map(signal_name),
         }
@@ -127,6 +137,10 @@ impl HealthCheck {
         let attempt = or(self.interval, DEFAULT_TIME).saturating_add(or(self.timeout, DEFAULT_TIME));
         attempt.saturating_mul(or(self.retries, DEFAULT_RETRIES)).saturating_add(self.start_period) / 1_000_000
     }
+}
+
+fn stated(number: u64) -> Option<u64> {
+    if number == 0 { None } else { Some(number) }
 }
 
 fn absolute(path: String) -> PathBuf {

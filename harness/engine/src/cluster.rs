@@ -7,6 +7,7 @@ pub(crate) mod end;
 mod failures;
 mod first_start;
 pub(crate) mod health;
+mod hooks;
 mod leaders;
 mod members;
 mod pipes;
@@ -80,6 +81,7 @@ pub struct Cluster {
     upgraded: Mutex<BTreeSet<String>>,
     ends: Mutex<stop::Ends>,
     health: Mutex<BTreeMap<String, health::Health>>,
+    hooks: hooks::Hooks,
     leaders: Mutex<leaders::Leaders>,
     pollers: Mutex<polling::Pollers>,
     joiners: Mutex<members::Joiners>,
@@ -202,6 +204,7 @@ impl Cluster {
             upgraded: Mutex::default(),
             ends: Mutex::default(),
             health: Mutex::default(),
+            hooks: hooks::Hooks::default(),
             leaders: Mutex::default(),
             pollers: Mutex::default(),
             joiners: Mutex::default(),
@@ -389,12 +392,13 @@ impl Cluster {
         }
         let pid = self.world.start(&spec.name, commands, may_end)?;
         self.adopt_clock(&spec.name);
+        self.begin_post_start(&spec.name);
         Ok(pid)
     }
 
     /// Starts the processes of a node that a fault has killed while its other processes lived on.
     pub(crate) fn restart_processes(&self, node: &str) -> Result<(), WorldError> {
-        let is_started = std::cell::Cell::new(false);
+        let (is_started, main) = (std::cell::Cell::new(false), self.pid(node));
         self.world.start_killed(node, &|has_main| {
             is_started.set(true);
             self.commands(&self.current_spec(node), has_main)
@@ -403,6 +407,9 @@ impl Cluster {
             self.activity.restarts.begin(node);
             self.forget_poller(node);
             self.adopt_clock(node);
+        }
+        if main.is_none() && self.pid(node).is_some() {
+            self.begin_post_start(node);
         }
         Ok(())
     }
@@ -418,13 +425,18 @@ impl Cluster {
         for command in commands.others.iter_mut().map(|(_, command)| command).chain([&mut commands.main]) {
             self.monitor.iter().for_each(|monitor| monitor.direct(command));
         }
-        if let Some(assertions) = &self.assertions {
-            let source = Source { node: Some(spec.name.clone()), name: spec.name.clone() };
-            let all = commands.others.iter_mut().map(|(_, command)| command).chain([&mut commands.main]);
-            let files = all.map(|command| assertions.direct(command, source.clone()));
-            lock(&self.outlets).entry(spec.name.clone()).or_default().extend(files);
+        for command in commands.others.iter_mut().map(|(_, command)| command).chain([&mut commands.main]) {
+            self.follow_assertions(&spec.name, command);
         }
         commands
+    }
+
+    /// Lets a program of a node report assertions until the next start of that node.
+    fn follow_assertions(&self, node: &str, command: &mut Command) {
+        if let Some(assertions) = &self.assertions {
+            let file = assertions.direct(command, Source { node: Some(node.to_owned()), name: node.to_owned() });
+            lock(&self.outlets).entry(node.to_owned()).or_default().push(file);
+        }
     }
 
     fn adopt_clock(&self, node: &str) {
@@ -447,7 +459,7 @@ impl Cluster {
         start: Instant,
         limit: Duration,
     ) -> Result<NodeStatus, WorldError> {
-        let address = self.control_address(node);
+        let (address, limit) = (self.control_address(node), self.time_to_notice(node, limit));
         loop {
             if matches!(self.state(node), ProcessState::Dead | ProcessState::NotStarted) {
                 if self.has_completed(node) || self.is_between_rounds(node) {
@@ -457,7 +469,10 @@ impl Cluster {
                     return Err(self.ended(node));
                 }
             }
-            let answer = self.status(address).await;
+            let answer = match self.check_post_start(node) {
+                Ok(()) => self.status(address).await,
+                Err(error) => Err(error),
+            };
             let error = match self.check_ports(node).and(answer) {
                 Ok(_) if self.is_due(node) => io::Error::other("it has stopped"),
                 Ok(status) => {

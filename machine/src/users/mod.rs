@@ -26,7 +26,7 @@ pub(crate) enum User {
         is_always_traced: bool,
         tracer_error: Arc<FirstError>,
     },
-    Simulated(Owner),
+    Simulated,
 }
 
 impl User {
@@ -34,7 +34,7 @@ impl User {
         Ok(User::Real {
             owner,
             namespace: Arc::new(namespace::create(owner)?),
-            is_always_traced: owner.user == Owner::ROOT.user,
+            is_always_traced: false,
             tracer_error: Arc::default(),
         })
     }
@@ -49,26 +49,30 @@ impl User {
     pub fn own_failure(&self, node: &str) -> Option<OwnFailure> {
         match self {
             User::Real { tracer_error, .. } => tracer_error.failure(Part::Tracer, Some(node)),
-            User::Simulated(_) => None,
+            User::Simulated => None,
         }
     }
 }
 
-/// Makes a command start as this user, with these groups. It can be started once.
+/// Makes a command of this user's container start as `owner`, with these groups. It can be started once. A namespace maps a
+/// single user, so an owner other than the container's gets a namespace of its own.
 ///
 /// Its earlier steps must have entered its other namespaces, with a `/proc`, and a clock must follow it already.
-pub(crate) fn run_as(command: &mut Command, user: &User, groups: &[u32]) {
-    let (owner, steps, emulator) = match user {
-        User::Real { owner, namespace, is_always_traced, tracer_error } => {
-            let emulator = if *is_always_traced || groups.iter().any(|other| *other != owner.group) {
+pub(crate) fn run_as(command: &mut Command, user: &User, owner: Owner, groups: &[u32]) {
+    let (steps, emulator) = match user {
+        User::Real { owner: usual, namespace, is_always_traced, tracer_error } => {
+            let is_root = owner.user == Owner::ROOT.user;
+            let emulator = if *is_always_traced || is_root || groups.iter().any(|other| *other != owner.group) {
                 let stream = tracer::start(Arc::clone(tracer_error));
                 Emulator::Tracer(stream.map_err(|error| Errno::try_from(error).unwrap_or(Errno::EAGAIN)))
             } else {
                 Emulator::NotNeeded
             };
-            (*owner, vec![Step::Enter(Arc::clone(namespace))], emulator)
+            let steps =
+                if owner == *usual { vec![Step::Enter(Arc::clone(namespace))] } else { namespace::steps(owner) };
+            (steps, emulator)
         }
-        User::Simulated(owner) => (*owner, namespace::steps(*owner), Emulator::Simulator),
+        User::Simulated => (namespace::steps(owner), Emulator::Simulator),
     };
     before_exec::add(command, steps);
     users::emulate(command, emulator, owner, groups.to_vec());
@@ -94,7 +98,7 @@ mod tests {
             if let Some(clock) = &clock {
                 clock.follow(&mut command);
             }
-            run_as(command.arg(PROBE), &User::real(Owner::ROOT).expect("a namespace"), &[]);
+            run_as(command.arg(PROBE), &User::real(Owner::ROOT).expect("a namespace"), Owner::ROOT, &[]);
             assert_eq!(output(&mut command), "passed\n");
         }
     }
@@ -102,10 +106,11 @@ mod tests {
     #[test]
     #[ignore = "needs a sandbox"]
     fn another_user_is_traced_only_for_further_groups() {
-        let user = User::real(Owner { user: 70, group: 71 }).expect("a namespace");
+        let owner = Owner { user: 70, group: 71 };
+        let user = User::real(owner).expect("a namespace");
         let run = |groups: &[u32], script: &str| {
             let mut command = Command::new("sh");
-            run_as(command.args(["-c", script]), &user, groups);
+            run_as(command.args(["-c", script]), &user, owner, groups);
             output(&mut command)
         };
         assert_eq!(run(&[71], "id -u; id -g; grep TracerPid /proc/self/status"), "70\n71\nTracerPid:\t0\n");

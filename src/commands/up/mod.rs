@@ -135,6 +135,7 @@ async fn keep_up(
         served = serving => served,
         _ = &mut interrupted => Ok(()),
     };
+    cluster.run_all_pre_stops().await;
     cluster.stop().await;
     served
 }

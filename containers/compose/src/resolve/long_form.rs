@@ -86,6 +86,7 @@ fn service_field(key: &str, value: Value, paths: &Paths<'_>) -> Value {
         "networks" => mapping(value, |name| (name, Value::Null)),
         "build" => expand(value, "context"),
         "extends" => expand(value, "service"),
+        "post_start" | "pre_stop" => items(value).into_iter().map(hook).collect(),
         "tmpfs" => items(value).into(),
         "env_file" => items(value).into_iter().map(|file| env_file(file, paths)).collect(),
         "volumes" => by_target(value, "/", |item| volume(item, paths)),
@@ -111,6 +112,13 @@ fn mapping(value: Value, entry: fn(&str) -> (&str, Value)) -> Value {
 
 fn split<'a>(item: &'a str, separators: &[char]) -> (&'a str, Value) {
     item.split_once(separators).map_or((item, Value::Null), |(name, value)| (name, value.into()))
+}
+
+fn hook(mut value: Value) -> Value {
+    if let Some(variables) = value.get_mut("environment") {
+        *variables = mapping(variables.take(), |item| split(item, &['=']));
+    }
+    value
 }
 
 fn env_file(value: Value, paths: &Paths<'_>) -> Value {

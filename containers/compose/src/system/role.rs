@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     Mapping, Report, Stack,
-    model::{Condition, Parsed, Service, Strings},
+    model::{Condition, Healthcheck, Hook, Parsed, Service, Strings, Time},
 };
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -39,6 +39,7 @@ pub fn table(name: &str, context: &Context<'_>, report: &mut Report) -> Mapping 
     role.start_order();
     role.restart();
     role.stop();
+    role.hooks();
     role.table
 }
 
@@ -97,13 +98,18 @@ impl Role<'_> {
         }
         let command = self.command("command", service.command.as_ref());
         self.set("command", command);
+        let environment = self.environment("environment", &service.environment);
+        self.set("environment", environment);
+    }
+
+    fn environment(&mut self, key: &str, variables: &BTreeMap<String, Option<String>>) -> Mapping {
         let mut environment = Mapping::new();
-        for (name, value) in &service.environment {
+        for (name, value) in variables {
             if let Some(value) = value {
-                environment.insert(name.clone(), self.template(&format!("environment.{name}"), value).into());
+                environment.insert(name.clone(), self.template(&format!("{key}.{name}"), value).into());
             }
         }
-        self.set("environment", environment);
+        environment
     }
 
     fn command(&mut self, key: &str, written: Option<&Strings>) -> Option<Vec<String>> {
@@ -177,6 +183,8 @@ impl Role<'_> {
         // Zero stands for the default.
         let timeout = check.timeout.map(|Parsed(time)| *time).filter(|time| !time.is_zero());
         self.set("health_timeout", timeout.map(super::time_text));
+        // Even an empty table gives the check the schedule of the image, or that of Docker.
+        self.table.insert("health_schedule".to_owned(), schedule(check).into());
         let (form, words) = match &check.test {
             Some(script @ Strings::One(_)) => ("CMD-SHELL", script.as_slice()),
             Some(Strings::List(words)) if !words.is_empty() => (words[0].as_str(), &words[1..]),
@@ -230,4 +238,50 @@ impl Role<'_> {
         self.set("stop_grace", self.service.stop_grace_period.map(|Parsed(time)| super::time_text(*time)));
         self.set("stop_signal", self.service.stop_signal.as_str());
     }
+
+    fn hooks(&mut self) {
+        for (key, hooks) in [("post_start", &self.service.post_start), ("pre_stop", &self.service.pre_stop)] {
+            if !self.is_overridden(key) {
+                let tables = Vec::from_iter(hooks.iter().map(|hook| self.hook(key, hook)));
+                self.set(key, tables);
+            }
+        }
+    }
+
+    fn hook(&mut self, key: &str, hook: &Hook) -> Value {
+        let command_key = format!("{key}.command");
+        let command = self.command(&command_key, Some(&hook.command));
+        if command.as_ref().is_some_and(Vec::is_empty) {
+            self.report.refuse(self.name, &command_key, "it is empty; write a command, or remove the hook");
+        }
+        let mut table = Mapping::from_iter([("command".to_owned(), command.unwrap_or_default().into())]);
+        for (key, text) in [("user", hook.user.trim_end_matches(':')), ("working_directory", &hook.working_dir)] {
+            if !text.is_empty() {
+                table.insert(key.to_owned(), text.into());
+            }
+        }
+        let environment = self.environment(&format!("{key}.environment"), &hook.environment);
+        if !environment.is_empty() {
+            table.insert("environment".to_owned(), environment.into());
+        }
+        table.into()
+    }
+}
+
+/// Returns the fields that a health check states. Zero stands for the default.
+fn schedule(check: &Healthcheck) -> Mapping {
+    let times: [(&str, Option<Time>); 3] =
+        [("interval", check.interval), ("start_interval", check.start_interval), ("start_period", check.start_period)];
+    let mut table = Mapping::new();
+    for (key, time) in times {
+        if let Some(Parsed(time)) = time
+            && time.as_millis() > 0
+        {
+            table.insert(key.to_owned(), super::time_text(*time).into());
+        }
+    }
+    if let Some(Parsed(retries @ 1..)) = check.retries {
+        table.insert("retries".to_owned(), retries.into());
+    }
+    table
 }

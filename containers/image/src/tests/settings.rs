@@ -23,6 +23,8 @@ fn settings_mean_what_they_mean_to_docker_and_survive_toml_and_a_build() {
         ports = [80, 443]
         health_check = ["bash", "-c", "a | b"]
         health_limit_ms = 93005
+        health_interval_ms = 1000
+        health_start_period_ms = 5
         stop_signal = "SIGQUIT"
     "#;
     assert_eq!(parsed, toml::from_str(expected).unwrap());

@@ -60,7 +60,7 @@ impl Cluster {
             Restart::Always => true,
         };
         let conditions = [
-            (Rule::AskedToStop, was_asked_to_end),
+            (Rule::AskedToStop, was_asked_to_end || self.has_begun_pre_stop(&node)),
             (Rule::OwnDisk, was_failure_expected && status.code().is_some_and(|code| code != 0)),
             (Rule::Membership, is_changing),
             // A system whose files are known has to refuse them in its own way.

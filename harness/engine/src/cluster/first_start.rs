@@ -95,6 +95,7 @@ impl Cluster {
 
         let reach = |stage| stages.send_modify(|stages| _ = stages.insert(node.to_owned(), stage));
         let pid = self.restart(node)?;
+        self.await_post_start(node).await?;
         reach(Condition::Started);
         if self.is_job(node) {
             self.await_job(node, pid).await?;

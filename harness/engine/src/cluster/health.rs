@@ -9,8 +9,10 @@ use std::{
 };
 use tokio::time::timeout;
 
-/// The pause between two checks of a node.
+/// The least pause between two checks of a node. Its role may have a schedule with a longer one.
 pub(crate) const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// The least number of intervals for which checks may fail. A service may need a request to find each broken connection.
+const INTERVALS_MIN: u32 = 10;
 /// A check may wait on a connection that a fault has broken, or just be slow. So this time doubles whenever it runs out.
 const FIRST_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a node without a health check has to run after it has failed under a supervisor.
@@ -36,6 +38,7 @@ pub(super) struct Health {
 pub(crate) struct Unhealthy {
     pub node: String,
     pub since: Instant,
+    pub limit: Duration,
     /// The error of the last check.
     pub error: String,
     pub last_output: String,
@@ -47,9 +50,35 @@ impl Cluster {
         self.restart_limit().max(self.start_limit())
     }
 
-    /// Runs the check of a node once.
+    /// As [`Cluster::health_limit`], with the time that the schedule of this node's check needs.
+    fn health_limit_of(&self, node: &str) -> Duration {
+        self.health_limit().max(self.check_interval(node) * INTERVALS_MIN)
+    }
+
+    fn check_interval(&self, node: &str) -> Duration {
+        self.role_spec(node).check_interval().unwrap_or(CHECK_INTERVAL)
+    }
+
+    /// Returns how long to wait for a node that may take `limit` to get ready. Its next check may come later than that.
+    pub(crate) fn time_to_notice(&self, node: &str, limit: Duration) -> Duration {
+        self.role_spec(node).health_schedule.map_or(limit, |schedule| schedule.time_to_notice(limit))
+    }
+
+    /// Waits until the schedule of a node allows its next check, or until a node has crashed.
+    pub(crate) async fn await_next_check(&self, node: &str) {
+        loop {
+            let left = self.system.capabilities().inspector.time_to_next_check(self.spec(node));
+            if left.is_zero() || self.has_crashed_node() || self.has_completed(node) {
+                return;
+            }
+            // A restart begins a new schedule.
+            self.sleep(left.min(CHECK_INTERVAL)).await;
+        }
+    }
+
+    /// Runs the check of a node once. Before [its time](Cluster::await_next_check), it takes the answer of the last one.
     pub(crate) async fn check_health(&self, node: &str) -> Result<(), String> {
-        let (begun, limit) = (self.now(), self.health_limit());
+        let (begun, limit) = (self.now(), self.health_limit_of(node));
         let timeouts = lock(&self.health).get(node).map_or(0, |health| health.timeouts);
         let patience = (FIRST_TIMEOUT * 2_u32.saturating_pow(timeouts)).min(limit);
         let patience = self.enforced_timeout(node).map_or(patience, |time| time.min(patience));
@@ -81,7 +110,7 @@ impl Cluster {
         let since = health.unready_since.filter(|start| !self.activity.has_fault_after(*start)).unwrap_or(since);
         if is_calm && begun >= since + limit && health.overdue.is_none() {
             let last_output = self.last_output(node);
-            health.overdue = Some(Unhealthy { node: node.to_owned(), since, error: error.clone(), last_output });
+            health.overdue = Some(Unhealthy { node: node.to_owned(), since, limit, error: error.clone(), last_output });
         }
         Err(error)
     }
@@ -114,7 +143,7 @@ impl Cluster {
         let was_up = |other: &String| self.state(other) == ProcessState::Running && self.begun(other) <= since;
         let are_others_up =
             self.nodes().iter().all(|other| other == node || was_up(other) || self.has_completed(other));
-        if is_only_fault && are_others_up && self.now() >= since + self.health_limit() {
+        if is_only_fault && are_others_up && self.now() >= since + self.health_limit_of(node) {
             lock(&self.health).entry(node.to_owned()).or_default().unready_since = Some(since);
         }
     }
@@ -134,6 +163,7 @@ impl Cluster {
         if state != ProcessState::Running {
             return Err(format!("it is {state}"));
         }
+        self.check_post_start(node).map_err(|error| error.to_string())?;
         let answer = match self.system.capabilities().inspector.health_check(self.spec(node)) {
             Some(check) => check.await,
             None => self.status(self.control_address(node)).await.map(drop),
@@ -151,6 +181,7 @@ impl Cluster {
             if let Some(overdue) = lock(&self.health).get(node).and_then(|health| health.overdue.clone()) {
                 return Err(overdue);
             }
+            self.await_next_check(node).await;
             if self.has_crashed_node() || self.check_health(node).await.is_ok() {
                 return Ok(());
             }
@@ -165,6 +196,9 @@ impl Cluster {
     #[doc(hidden)]
     pub async fn await_all_healthy(&self) -> Result<(), String> {
         for node in self.nodes() {
+            if self.check_health(node).await.is_ok() {
+                continue;
+            }
             self.await_health(node).await.map_err(|Unhealthy { error, last_output, .. }| {
                 format!("{node} is not healthy: {error}; its last output:\n{last_output}")
             })?;
@@ -192,10 +226,20 @@ impl Cluster {
         lock(&self.health).values().any(|health| health.overdue.is_some())
     }
 
-    /// Returns whether the last check of each node began at this time or later, and has succeeded.
+    /// Returns whether the last check of a node began at this time or later, and has succeeded.
+    pub(crate) fn has_passed_since(&self, node: &str, time: Instant) -> bool {
+        lock(&self.health).get(node).is_some_and(|health| health.passed >= Some(time))
+    }
+
+    /// Returns whether each node [has passed](Cluster::has_passed_since) since this time. Before the first fault, the check of
+    /// its start is enough for a node with a schedule.
     pub(crate) fn is_healthy_since(&self, time: Instant) -> bool {
-        let has_passed = |node: &String| lock(&self.health).get(node).is_some_and(|health| health.passed >= Some(time));
-        self.nodes().iter().all(|node| has_passed(node) || self.has_completed(node))
+        let is_before_faults = self.activity.last_heal().is_none();
+        self.nodes().iter().all(|node| {
+            let is_start_enough = is_before_faults && self.check_interval(node) > CHECK_INTERVAL;
+            let since = if is_start_enough { self.begun(node) } else { time };
+            self.has_passed_since(node, since) || self.has_completed(node)
+        })
     }
 }
 

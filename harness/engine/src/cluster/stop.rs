@@ -193,6 +193,7 @@ impl Cluster {
                     self.note_deadlocks();
                     self.note_child_crashes();
                 }
+                self.advance_post_starts();
                 let pause = self.pause_between_looks();
                 has_looked.notify_waiters();
                 match &mut ended {

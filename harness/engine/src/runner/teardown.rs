@@ -16,7 +16,15 @@ use std::io;
 /// get a remark: all nodes end at once, which many systems call an error.
 pub(super) async fn stop(cluster: &Cluster, run: &RunDir, results: &mut Results, evidence: &mut Evidence) -> bool {
     let before = (evidence.accusations.len(), evidence.gaps.len(), evidence.ends.len());
+    if !evidence.is_interrupted {
+        cluster.run_all_pre_stops().await;
+    }
     cluster.stop().await;
+    for gap in cluster.hook_failures() {
+        if !evidence.gaps.contains(&gap) {
+            evidence.gaps.push(gap);
+        }
+    }
     cluster.note_child_crashes();
     let judged_ends = evidence.ends.iter().filter(|end| end.command.is_none()).count();
     let now = monotonic_ns().saturating_sub(results.epoch);

@@ -1,6 +1,6 @@
 //! The optional parts of a system.
 
-use super::{Auditor, BoxFuture, DataFiles, InnerFaults, LogRules, Membership, NodeSpec, StatusPoller};
+use super::{Auditor, BoxFuture, DataFiles, Hook, InnerFaults, LogRules, Membership, NodeSpec, StatusPoller};
 use crate::{
     checker::{CheckResult, replicas::Dump},
     client::Endpoint,
@@ -69,6 +69,11 @@ pub trait Startup: Sync {
         None
     }
 
+    /// Returns the command at this position of a node's hook, counted from 0, or `None` after the last one.
+    fn hook_command(&self, _hook: Hook, _position: usize, _test: &RunSpec, _node: &NodeSpec) -> Option<Command> {
+        None
+    }
+
     /// Prepares the cluster for clients after all nodes have answered for the first time: for example, creates a
     /// table. It is repeated until it succeeds, or fails with [`io::ErrorKind::InvalidInput`].
     fn prepare(&self, _nodes: &[Endpoint]) -> BoxFuture<'static, io::Result<()>> {
@@ -109,6 +114,12 @@ pub trait Inspector: Sync {
     /// Checks the health of a node anew, if its status may rest on an earlier check. The caller limits the time.
     fn health_check(&self, _node: &NodeSpec) -> Option<BoxFuture<'static, io::Result<()>>> {
         None
+    }
+
+    /// Returns how long the schedule of a node's health check forbids the next one. Until then, a check only repeats the
+    /// last answer.
+    fn time_to_next_check(&self, _node: &NodeSpec) -> Duration {
+        Duration::ZERO
     }
 
     /// Reads a node's own copy of the data, if it has one that can be read. The caller limits the time.

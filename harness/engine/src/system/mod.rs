@@ -6,6 +6,7 @@ mod capabilities;
 mod command_rules;
 pub mod crash_point;
 mod data_files;
+mod health_schedule;
 mod inner_fault;
 mod membership;
 mod poller;
@@ -23,12 +24,13 @@ pub use auditor::{Audit, Auditor, Damage, Excuse};
 pub use capabilities::{Capabilities, Inspector, Operator, Startup, UserPrograms, WrongSetup};
 pub use command_rules::{CommandRules, Endings};
 pub use data_files::DataFiles;
+pub use health_schedule::HealthSchedule;
 pub use inner_fault::{InnerFault, InnerFaults, InnerRequest, Loss, NodePart};
 pub use membership::{Change, Joining, Membership};
 pub use poller::StatusPoller;
 pub use profile::Profile;
 pub use program::{Program, missing};
-pub use spec::{Condition, Restart, RoleSpec, StopProcess, SystemSpec};
+pub use spec::{Condition, Hook, Restart, RoleSpec, StopProcess, SystemSpec};
 
 use crate::{
     client::{

@@ -1,6 +1,6 @@
 //! The facts about a system that are the same in every test.
 
-use super::{Action, CommandRules, LogRules, Pattern, Program};
+use super::{Action, CommandRules, HealthSchedule, LogRules, Pattern, Program};
 use crate::test::{Maelstrom, Role};
 use nix::sys::signal::Signal;
 use serde::Deserialize;
@@ -71,6 +71,10 @@ pub struct RoleSpec {
     pub must_regain_health: bool,
     /// The time after which a repeated check counts as failed.
     pub health_timeout: Option<Duration>,
+    /// `None` if the check may run at any time.
+    pub health_schedule: Option<HealthSchedule>,
+    /// The nemeses and the groups of faults that must not hit the role.
+    pub exempt: Vec<String>,
     /// Whether the check may be meant for another program, so that an exit with 0 before its first success shows a job.
     pub may_end_unchecked: bool,
 }
@@ -80,8 +84,31 @@ impl RoleSpec {
         !self.lacks_health_check && !self.checks_only_start
     }
 
+    /// Returns the interval of a check that is repeated on a schedule.
+    pub fn check_interval(&self) -> Option<Duration> {
+        let schedule = self.health_schedule?;
+        if self.can_repeat_check() { Some(schedule.interval) } else { None }
+    }
+
     pub fn is_supervised(&self) -> bool {
         self.restart != Restart::Never
+    }
+}
+
+/// The moments at which commands of the user run on a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Hook {
+    PostStart,
+    PreStop,
+}
+
+impl Hook {
+    /// Returns the key in a system file.
+    pub fn name(self) -> &'static str {
+        match self {
+            Hook::PostStart => "post_start",
+            Hook::PreStop => "pre_stop",
+        }
     }
 }
 

@@ -36,6 +36,9 @@ pub enum Topic {
     SlowHealthCheck { role: String },
     RestartLoop { node: String },
     UncheckedJob { role: String },
+    RareHealthCheck { role: String },
+    FailedHook { role: String, hook: String },
+    Exempt { role: String, faults: Vec<String> },
     UnusedCommands { files: Vec<String> },
     OneTemplate { templates: Vec<String> },
     FailedFeature { feature: String },
@@ -115,6 +118,14 @@ impl fmt::Display for Topic {
                 "{} counts as a job, because it exited with 0 before the health check of its image succeeded",
                 role_name(role)
             ),
+            Topic::RareHealthCheck { role } => &format!(
+                "the health check of {} ran only at its starts, because its interval is too long for a test",
+                role_name(role)
+            ),
+            Topic::FailedHook { role, hook } => &format!("the hook `{hook}` of {} failed", role_name(role)),
+            Topic::Exempt { role, faults } => {
+                &format!("{} was exempt from these faults: {}", role_name(role), faults.join(", "))
+            }
             Topic::UnusedCommands { files } => &format!(
                 "these files of test templates never run, because their names have no known prefix: {}",
                 files.join(", ")

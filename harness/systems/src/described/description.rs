@@ -1,7 +1,15 @@
 //! The file that describes a system, as data.
 
 use super::{
-    command::CommandLine, http::Api, image::Pinned, lifecycle, mount::MountSource, ready::Ready, sql::SqlAccess,
+    command::CommandLine,
+    hook::{self, HookCommand},
+    http::Api,
+    image::Pinned,
+    lifecycle,
+    mount::MountSource,
+    pace::WrittenSchedule,
+    ready::Ready,
+    sql::SqlAccess,
     template::Template,
 };
 use crate::{
@@ -225,6 +233,11 @@ pub struct NodeDescription {
     pub ready: Ready,
     /// The time after which a repeated check `ready` counts as failed.
     pub(super) health_timeout: Option<Span>,
+    pub(super) health_schedule: Option<WrittenSchedule>,
+    #[serde(default, deserialize_with = "hook::commands")]
+    pub(super) post_start: Vec<HookCommand>,
+    #[serde(default, deserialize_with = "hook::commands")]
+    pub(super) pre_stop: Vec<HookCommand>,
     /// Whether `ready` is the check of an image whose own command the role does not run.
     #[serde(skip)]
     pub(super) has_foreign_check: bool,
@@ -297,6 +310,7 @@ impl NodeDescription {
             ("ready", ready),
         ];
         let single = single.into_iter().filter_map(|(key, command)| Some((vec![key], command?)));
+        let single = single.chain(self.hook_commands().map(|(key, hook)| (vec![key], &hook.command)));
         single.chain(self.processes.iter().map(|(name, command)| (vec!["processes", name.as_str()], command))).collect()
     }
 }

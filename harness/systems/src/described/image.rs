@@ -34,6 +34,9 @@ const HOSTNAME_BYTES_MAX: usize = 64;
 /// Docker's default.
 const HEALTH_TIMEOUT: Duration = Duration::from_secs(30);
 
+/// Some schedules have a huge `retries` to mean "for ever".
+const SCHEDULED_START_MAX: Duration = Duration::from_secs(3600);
+
 /// The facts about the image of a role.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[doc(hidden)]
@@ -41,6 +44,9 @@ pub struct Pinned {
     pub digest: Digest,
     pub config: Config,
     pub account: Account,
+    /// The account for each `user` of a hook.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub hook_accounts: BTreeMap<String, Account>,
     /// The names of the commands in each test template for Antithesis.
     pub templates: BTreeMap<String, Vec<String>>,
     /// The executable files in these templates whose names do not say when they run, as `TEMPLATE/NAME`.
@@ -56,6 +62,7 @@ pub struct Unpinned<'a> {
     pub is_job: bool,
     pub user: Option<&'a str>,
     pub groups: &'a [String],
+    pub hook_users: Vec<&'a str>,
     /// The source of each bind mount, by its target.
     pub bind_mounts: BTreeMap<&'a Path, &'a Path>,
 }
@@ -73,6 +80,7 @@ impl Description {
                 is_job: node.job,
                 user: node.user.as_deref(),
                 groups: &node.groups,
+                hook_users: node.hook_commands().filter_map(|(_, hook)| hook.user.as_deref()).collect(),
                 bind_mounts,
             });
         }
@@ -89,10 +97,12 @@ impl Description {
         }
     }
 
-    /// Returns the time after which Docker would call the slowest image unhealthy.
+    /// Returns the time after which Docker would call the slowest role unhealthy.
     pub(super) fn health_limit(&self) -> Option<Span> {
         let longest = self.pinned.values().filter_map(|pinned| pinned.config.health_limit_ms).max();
-        longest.map(Duration::from_millis).map(Span)
+        let schedules = self.nodes().filter_map(|(_, node)| node.schedule());
+        let scheduled = schedules.map(|schedule| schedule.time_until_unhealthy().min(SCHEDULED_START_MAX)).max();
+        longest.map(Duration::from_millis).max(scheduled).map(Span)
     }
 
     /// Returns the container of a role with these mounts, if the role has an image.
@@ -209,7 +219,9 @@ impl NodeDescription {
             self.has_foreign_check = has_own_command && check.is_some();
             self.health_timeout = self.health_timeout.or(config.health_timeout_ms.map(Duration::from_millis).map(Span));
             self.ready = check.map_or(Ready::Running, Ready::Command);
+            self.health_schedule.get_or_insert_default();
         }
+        self.health_schedule = self.health_schedule.map(|schedule| schedule.or(config));
         self.health_timeout.get_or_insert(Span(HEALTH_TIMEOUT));
         let directory = self.working_directory.take().or_else(|| config.working_directory.clone());
         self.working_directory = Some(Path::new("/").join(directory.unwrap_or_default()));
@@ -234,6 +246,9 @@ impl NodeDescription {
     fn mistake_without_image(&self) -> Option<(&'static str, String)> {
         if self.mounts.values().any(|source| source.plain().is_none()) {
             return Some(("mounts", "without `image`, the source of a mount is a path or `{data}`".to_owned()));
+        }
+        if let Some((key, _)) = self.hook_commands().find(|(_, hook)| hook.user.is_some()) {
+            return Some((key, "the `user` of a hook needs `image`".to_owned()));
         }
         let keys = [
             ("entrypoint", self.entrypoint.is_some()),

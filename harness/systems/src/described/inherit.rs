@@ -44,12 +44,18 @@ impl NodeDescription {
         if self.ready == Ready::Missing {
             self.ready = first.ready.clone();
             self.health_timeout = self.health_timeout.or(first.health_timeout);
+            self.health_schedule = self.health_schedule.or(first.health_schedule);
         }
         if self.command.inherit(&first.command) {
             merged(&mut self.files, &first.files);
             merged(&mut self.processes, &first.processes);
             merged(&mut self.environment, &first.environment);
             merged(&mut self.mounts, &first.mounts);
+            for (own, inherited) in [(&mut self.post_start, &first.post_start), (&mut self.pre_stop, &first.pre_stop)] {
+                if own.is_empty() {
+                    own.clone_from(inherited);
+                }
+            }
             self.root = self.root.take().or_else(|| first.root.clone());
             self.setup = self.setup.take().or_else(|| first.setup.clone());
             self.peers = self.peers.take().or_else(|| first.peers.clone());

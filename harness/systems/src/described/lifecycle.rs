@@ -70,6 +70,9 @@ impl Description {
             if node.health_timeout.is_some_and(|time| time.0.is_zero()) {
                 return mistake(&[&table[..], &["health_timeout"]].concat(), "`health_timeout` must be above 0");
             }
+            if node.health_schedule.is_some_and(|schedule| schedule.has_zero_interval()) {
+                return mistake(&[&table[..], &["health_schedule"]].concat(), "an interval must be above 0");
+            }
             if node.job {
                 check_job(&table, node)?;
             }

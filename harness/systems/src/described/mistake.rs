@@ -149,6 +149,9 @@ impl Description {
         for (keys, command) in node.commands() {
             self.check_command(&[path, &keys].concat(), command)?;
         }
+        for (key, hook) in node.hook_commands() {
+            hook.environment.values().try_for_each(|text| self.check_text(&[path, &[key]].concat(), text))?;
+        }
         for (table, texts) in [("files", &node.files), ("environment", &node.environment)] {
             texts.iter().try_for_each(|(name, text)| self.check_text(&[path, &[table, name]].concat(), text))?;
         }

@@ -5,6 +5,7 @@ mod command;
 pub mod databases;
 mod description;
 mod dump;
+mod hook;
 mod http;
 mod image;
 mod inherit;
@@ -15,6 +16,7 @@ mod mistake;
 mod mount;
 mod no_effect;
 mod node;
+mod pace;
 mod probe;
 mod ready;
 mod redis;
@@ -41,7 +43,7 @@ use crate::{
     span::Span,
     store::RunDir,
     system::{
-        Auditor, BoxFuture, Capabilities, Change, Inspector, Joining, LogRules, Membership, NodeSpec, NodeStatus,
+        Auditor, BoxFuture, Capabilities, Change, Hook, Inspector, Joining, LogRules, Membership, NodeSpec, NodeStatus,
         Operator, Profile, Program, Startup, StatusPoller, System, SystemSpec, UserPrograms,
     },
     test::{RaftSettings, RunSpec, Test},
@@ -51,6 +53,7 @@ use command::CommandLine;
 use description::{Access, NodeDescription};
 use log::Log;
 use node::{LeaderPoller, LeaderSource, Node};
+use pace::Pace;
 use ready::Ready;
 use start::{Start, command_of};
 use std::{
@@ -259,6 +262,7 @@ impl System for DescribedSystem {
             client_start_limit: Duration::from_millis(test.recovery_ms).max(2 * profile.fail_over),
             command_limit: profile.start_limit,
             questions: former.map(|former| former.questions.after_restart()).unwrap_or_default(),
+            pace: start.description.schedule().map(Pace::new),
             database: self.database_for(test, spec, profile.start_limit),
             has_load: test.has_clients(),
         };
@@ -342,6 +346,12 @@ impl Startup for DescribedSystem {
         start.has_preparation().then(|| start.prepared())
     }
 
+    fn hook_command(&self, hook: Hook, position: usize, test: &RunSpec, node: &NodeSpec) -> Option<Command> {
+        let role = test.role_name(&node.name);
+        let command = self.description.of_role(Some(role)).hook(hook).get(position)?;
+        Some(command.on(&self.start(test, node), self.description.pinned.get(role)))
+    }
+
     fn prepare(&self, nodes: &[Endpoint]) -> BoxFuture<'static, io::Result<()>> {
         let database = self.database();
         // The database may need several attempts, and the command must not run again then.
@@ -395,6 +405,14 @@ impl Inspector for DescribedSystem {
     fn health_check(&self, spec: &NodeSpec) -> Option<BoxFuture<'static, io::Result<()>>> {
         let node = self.node(|node| node.name == spec.name).ok()?;
         Some(Box::pin(async move { node.check_health().await }))
+    }
+
+    fn time_to_next_check(&self, spec: &NodeSpec) -> Duration {
+        let Ok(node) = self.node(|node| node.name == spec.name) else { return Duration::ZERO };
+        match &node.pace {
+            Some(pace) if !pace.has_ended() => pace.time_to_next_check(),
+            _ => Duration::ZERO,
+        }
     }
 
     fn dump(&self, spec: &NodeSpec) -> Option<BoxFuture<'static, io::Result<Dump>>> {

@@ -5,6 +5,7 @@ use super::{
     description::NodeDescription,
     http::{Api, HttpClient},
     log::Log,
+    pace::Pace,
     probe::Probe,
     ready::Ready,
     start::command_of,
@@ -68,6 +69,8 @@ pub struct Node {
     /// How long a command that concerns the node may take.
     pub command_limit: Duration,
     pub questions: Questions,
+    /// `None` if the check `ready` may run at any time.
+    pub pace: Option<Pace>,
     /// All nodes of a run share it.
     pub database: Option<Arc<Database>>,
     /// Whether the workload consists of the requests of clients.
@@ -157,7 +160,7 @@ impl Node {
 
     pub async fn status(&self, leader: Option<&LeaderSource>, limit: Duration) -> io::Result<NodeStatus> {
         let (deadline, ready) = (Instant::now() + limit, &self.description.ready);
-        let checked = within(limit, self.check_ready(self.ready_pause(limit))).await;
+        let checked = within(limit, self.check_start(limit)).await;
         checked.map_err(|error| io::Error::new(error.kind(), format!("`ready` is {ready}: {error}")))?;
         self.ask_leader(leader, deadline, limit).await
     }
@@ -186,6 +189,15 @@ impl Node {
     fn ready_pause(&self, limit: Duration) -> Duration {
         let waited = self.questions.asked_since.get().map(Instant::elapsed).unwrap_or_default();
         (waited / 5).min(limit / 4).clamp(READY_PAUSE_MIN, READY_PAUSE_MAX)
+    }
+
+    /// Checks whether the node has got ready since its start.
+    async fn check_start(&self, limit: Duration) -> io::Result<()> {
+        match &self.pace {
+            None => self.check_ready(self.ready_pause(limit)).await,
+            Some(pace) if pace.was_ever_ready() => Ok(()),
+            Some(pace) => pace.run(self.check_ready(Duration::ZERO)).await,
+        }
     }
 
     /// A command that fails is followed by `pause`.
@@ -220,8 +232,15 @@ impl Node {
         Ok(())
     }
 
-    /// Runs the check `ready`, even if it has succeeded before. The caller limits the time.
+    /// Runs the check `ready` if its schedule allows that, even if it has succeeded before. The caller limits the time.
     pub async fn check_health(&self) -> io::Result<()> {
+        match &self.pace {
+            Some(pace) => pace.run(self.check_again()).await,
+            None => self.check_again().await,
+        }
+    }
+
+    async fn check_again(&self) -> io::Result<()> {
         let ready = &self.description.ready;
         if *ready == Ready::Sql {
             return self.check_sql().await;

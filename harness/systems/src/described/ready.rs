@@ -24,6 +24,13 @@ pub enum Ready {
     Sql,
 }
 
+impl Ready {
+    /// Returns whether the check makes the node work.
+    pub(super) fn asks_node(&self) -> bool {
+        !matches!(self, Ready::Missing | Ready::Running | Ready::Log(_))
+    }
+}
+
 impl TryFrom<Either<CommandLine, String>> for Ready {
     type Error = String;
 

@@ -52,7 +52,9 @@ fn role(description: &Description, name: &str, node: &NodeDescription) -> RoleSp
         lacks_health_check: node.ready == Ready::Running,
         may_end_unchecked: node.has_foreign_check && !is_awaited && node.supervised != Restart::Always,
         health_timeout: node.health_timeout.map(|Span(time)| time),
-        checks_only_start: matches!(node.ready, Ready::Log(_)),
+        health_schedule: node.schedule(),
+        exempt: Vec::new(),
+        checks_only_start: matches!(node.ready, Ready::Log(_)) || node.schedule().is_some_and(|it| it.is_too_rare()),
         must_regain_health: node.image.is_some(),
         exposed_ports: node.exposed_ports.clone(),
     }
@@ -60,7 +62,8 @@ fn role(description: &Description, name: &str, node: &NodeDescription) -> RoleSp
 
 fn program_names(description: &Description) -> BTreeSet<String> {
     let commands = description.nodes().filter(|(_, node)| node.image.is_none()).flat_map(|(_, node)| node.commands());
-    let of_node = commands.filter(|(keys, _)| !["ready", "leader", "digest"].contains(&keys[0]));
+    let of_node =
+        commands.filter(|(keys, _)| !["ready", "leader", "digest", "post_start", "pre_stop"].contains(&keys[0]));
     of_node.flat_map(|(_, command)| command.files()).map(str::to_owned).collect()
 }
 
@@ -68,7 +71,7 @@ fn starts_unaided(description: &Description) -> bool {
     let Description { cluster, has_server, .. } = description;
     let is_plain = |(_, node): (_, &NodeDescription)| {
         let needs_wait = node.dependency || node.job || !node.depends_on.is_empty() || node.ready == Ready::Running;
-        node.setup.is_none() && node.first_command.is_none() && !needs_wait
+        node.setup.is_none() && node.first_command.is_none() && node.post_start.is_empty() && !needs_wait
     };
     let has_setup = cluster.setup.is_some()
         || cluster.setup_complete == Some(true)

@@ -15,7 +15,7 @@ use crate::{
     runner::{NotUp, await_cluster, offered, wait_for_service},
     span::Span,
     store::RunDir,
-    system::{ActionTarget, System},
+    system::{ActionTarget, Hook, System},
     test::RunSpec,
     workload::Workload,
 };
@@ -143,8 +143,17 @@ pub async fn examine(
     finish(&cluster, lines).await;
 }
 
-/// Reports the nodes that have crashed, and stops the others.
+/// Reports the hooks and the nodes that have crashed, and stops the others.
 pub(super) async fn finish(cluster: &Cluster, lines: &Lines<'_>) {
+    cluster.run_all_pre_stops().await;
+    let failures = cluster.hook_failures();
+    let has_hooks = |node: &String| cluster.has_hook(node, Hook::PostStart) || cluster.has_hook(node, Hook::PreStop);
+    if failures.is_empty() && cluster.nodes().iter().any(has_hooks) {
+        lines.say("hooks", Ok("each command of `post_start` and `pre_stop` has succeeded".to_owned()));
+    }
+    for failure in failures {
+        lines.say("hooks", Err(failure.sentence));
+    }
     for exit in cluster.unexpected_exits() {
         lines.say("processes", Err(format!("{}; its last output:\n{}", exit.summary(), exit.last_output)));
     }

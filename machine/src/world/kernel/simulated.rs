@@ -84,8 +84,8 @@ impl Kernel for Simulated {
     }
 
     /// The simulator serves the listing.
-    fn isolate_processes(&self, owner: Owner) -> io::Result<User> {
-        Ok(User::Simulated(owner))
+    fn isolate_processes(&self, _: Owner) -> io::Result<User> {
+        Ok(User::Simulated)
     }
 
     /// A simulation has its own `/sys`.

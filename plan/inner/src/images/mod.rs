@@ -39,10 +39,15 @@ pub(crate) fn pin(text: String, folder: &Path, build_commands: &BTreeMap<String,
         };
         let refuse = |error: String| format!("{}: {error}", role.role);
         let account = image.account(role.user, role.groups).map_err(|error| refuse(error.to_string()))?;
+        let mut hook_accounts = BTreeMap::new();
+        for user in &role.hook_users {
+            let account = image.account(Some(user), role.groups).map_err(|error| refuse(format!("a hook: {error}")))?;
+            hook_accounts.insert((*user).to_owned(), account);
+        }
         let templates::Found { templates, unused_commands } = templates::find(&image, &role, folder).map_err(refuse)?;
         pinned.insert(
             role.role,
-            Pinned { digest: image.digest, config: image.config, account, templates, unused_commands },
+            Pinned { digest: image.digest, config: image.config, account, hook_accounts, templates, unused_commands },
         );
     }
     if !errors.is_empty() {

@@ -170,7 +170,7 @@ pub(super) async fn bring_back(context: &NemesisContext<'_>, node: &str) -> Retu
         match answer {
             Ok(_) if is_started => return Return::Held(format!("{node} has exited with 0")),
             Err(error @ WorldError::Ended { .. }) if is_started => return Return::Failed(error.to_string()),
-            Err(mut error) if cluster.now() - start >= cluster.restart_limit() => {
+            Err(mut error) if cluster.now() - start >= cluster.time_to_notice(node, cluster.restart_limit()) => {
                 cluster.note_unready(node, start);
                 if let WorldError::NotAnswering { limit, .. } | WorldError::NotReady { limit, .. } = &mut error {
                     *limit = cluster.restart_limit();

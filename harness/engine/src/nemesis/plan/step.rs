@@ -5,8 +5,9 @@ use super::{
     role::{self, ACTION},
 };
 use crate::{
+    history::Processes,
     net::grudge::Shape,
-    system::System,
+    system::{RoleSpec, System},
     test::{Pacing, Test},
 };
 use std::collections::BTreeSet;
@@ -86,9 +87,15 @@ pub(crate) fn for_health(families: &[Vec<&PlannedFault>], system: &dyn System, t
         faults.extend(own.into_iter().enumerate());
     }
     faults.sort_by_key(|(round, _)| *round);
+    let interval = system.spec().role_specs().filter_map(RoleSpec::check_interval).max().unwrap_or_default();
+    // The nodes may send nothing between their checks. A restart has its effect without one.
+    let least_ns = |fault: &PlannedFault| match fault.kind.processes {
+        Processes::Untouched | Processes::Stopped => NOTICED_NS.max(interval.as_nanos() as u64 + NOTICED_NS / 2),
+        _ => NOTICED_NS,
+    };
     let step = |(_, fault): (usize, PlannedFault)| Step {
         gap_ns: 0,
-        length_ns: (fault.end_ns - fault.start_ns).max(NOTICED_NS),
+        length_ns: (fault.end_ns - fault.start_ns).max(least_ns(&fault)),
         purpose: Purpose::Plain,
         is_required: test.pacing == Some(Pacing::Open),
         fault,

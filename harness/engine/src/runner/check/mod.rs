@@ -88,6 +88,7 @@ impl TestRun<'_> {
         troubles.extend(self.actors.troubles());
         progress.gaps.extend(self.actors.gaps());
         progress.gaps.extend(gaps::of_images(self.cluster));
+        progress.gaps.extend(self.cluster.hook_failures());
         progress.gaps.extend(gaps::of_spared_data(self.cluster, &progress.faults));
         progress.gaps.extend(gaps::of_spared_roles(self.cluster, &progress.faults));
 

@@ -42,6 +42,13 @@ pub(super) async fn check(cluster: &Cluster, nodes: &[String], clock: Clock, pro
         progress.gaps.push(Gap::skipped(topic, ""));
     }
 
+    for node in nodes.iter().filter(|node| cluster.role_spec(node).health_schedule.is_some_and(|it| it.is_too_rare())) {
+        let gap = Gap::skipped(Topic::RareHealthCheck { role: cluster.test().role_name(node).to_owned() }, "");
+        if !progress.gaps.contains(&gap) {
+            progress.gaps.push(gap);
+        }
+    }
+
     // A service may need the one that has the damage.
     let has_damage = cluster.nodes().iter().any(|node| cluster.has_damaged_data(node) || !nodes.contains(node));
     let is_accused = !unhealthy.is_empty() && !has_damage;
@@ -81,6 +88,9 @@ async fn observe(cluster: &Cluster, node: &str) -> Result<(), Unhealthy> {
         let end = cluster.activity.last_heal().map_or(cluster.now() + CHECK_INTERVAL, |heal| heal + recovery);
         while cluster.now() < end && !cluster.has_crashed_node() && !cluster.has_unhealthy_node() {
             cluster.await_health(node).await?;
+            if cluster.has_passed_since(node, end) {
+                return Ok(());
+            }
             cluster.sleep(CHECK_INTERVAL).await;
         }
     }
@@ -88,9 +98,9 @@ async fn observe(cluster: &Cluster, node: &str) -> Result<(), Unhealthy> {
 }
 
 fn violation(unhealthy: &Unhealthy, cluster: &Cluster, clock: Clock) -> (Violation, Origin) {
-    let Unhealthy { node, since, error, last_output } = unhealthy;
+    let Unhealthy { node, since, limit, error, last_output } = unhealthy;
     let role = role_name(cluster.test().role_name(node));
-    let limit = Span(Duration::from_secs(cluster.health_limit().as_secs()));
+    let limit = Span(Duration::from_secs(limit.as_secs()));
     let mut explanation = vec![format!(
         "each check of {role} failed for {limit}, while no fault was in force; if it only needs longer, raise --recovery"
     )];

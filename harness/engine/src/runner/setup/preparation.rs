@@ -44,7 +44,7 @@ pub(crate) fn complete(
     }
     if test.faults_at_start && !system::can_have_faults_at_start(system, test) {
         return Err(RunError::Refused(format!(
-            "{} cannot have faults in its first start: --faults-at-start needs a system file with a server, and without `setup`, `setup_complete`, `first_command`, `dependency`, `depends_on`, `job`, `ready = \"running\"` and a command `first_`",
+            "{} cannot have faults in its first start: --faults-at-start needs a system file with a server, and without `setup`, `setup_complete`, `first_command`, `post_start`, `dependency`, `depends_on`, `job`, `ready = \"running\"` and a command `first_`",
             system.spec().name
         )));
     }

@@ -65,6 +65,7 @@ impl Actors for HealthActors<'_> {
         cluster.activity.end_of_setup.get_or_init(|| cluster.now());
         let repeat_check = move |(process, node): (ProcessId, &'a String)| async move {
             let (process, role) = (Process::Client(process), Value::from(cluster.test().role_name(node)));
+            // The first round may only record the check with which the node got ready.
             // A further fault could repair the node, or overwrite the signs of its failure.
             while !cluster.has_completed(node) && !cluster.has_unhealthy_node() && !cluster.has_crashed_node() {
                 clients.history.invoke(process, FUNCTION, role.clone())?;
@@ -77,11 +78,15 @@ impl Actors for HealthActors<'_> {
                 clients.counts.add(outcome);
                 let completion = Completion { outcome, value: role.clone(), error, found: None };
                 clients.history.complete(process, FUNCTION, completion, Some(node.clone()))?;
+                let pause = async {
+                    cluster.sleep(CHECK_INTERVAL).await;
+                    cluster.await_next_check(node).await;
+                };
                 tokio::select! {
                     biased;
                     () = told(stop) => break,
                     () = cluster.sleep_until(clients.clock.instant(end)) => break,
-                    () = cluster.sleep(CHECK_INTERVAL) => {}
+                    () = pause => {}
                 }
             }
             io::Result::Ok(())
@@ -99,7 +104,10 @@ impl Actors for HealthActors<'_> {
 
     fn gaps(&self) -> Vec<Gap> {
         let cluster = self.cluster;
-        let is_unchecked = |node: &&String| !cluster.role_spec(node).can_repeat_check() && !cluster.has_completed(node);
+        let is_unchecked = |node: &&String| {
+            let role = cluster.role_spec(node);
+            !role.can_repeat_check() && role.health_schedule.is_none() && !cluster.has_completed(node)
+        };
         let unchecked = cluster.nodes().iter().filter(is_unchecked);
         let mut roles = Vec::from_iter(unchecked.map(|node| cluster.test().role_name(node).to_owned()));
         roles.dedup();

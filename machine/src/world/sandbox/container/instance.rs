@@ -4,7 +4,7 @@ use super::{Container, dns, root::show};
 use crate::{
     mounts::{self, forbid_writes},
     users::{self, User},
-    view::{ASSERTIONS, SEARCH_PATH, View},
+    view::{ASSERTIONS, Exec, SEARCH_PATH, View},
     world::{
         kernel::kernel,
         sandbox::{Files, Namespace, memory::SHARED_MEMORY, roots},
@@ -140,14 +140,18 @@ impl Instance {
     /// Makes a command start inside of the node, as `docker exec` does. `view` is the mount namespace.
     pub fn place(&self, view: &Arc<File>, command: &mut Command) {
         let Container { account, directory, environment, .. } = &self.container;
+        let exec = Exec::take(command);
+        let (account, directory) =
+            (exec.account.as_ref().unwrap_or(account), exec.directory.as_ref().unwrap_or(directory));
         let own = command.get_envs().filter_map(|(name, value)| Some((name.to_owned(), value?.to_owned())));
         let own: Vec<(OsString, OsString)> = own.collect();
         command.env_clear().env("PATH", SEARCH_PATH).env("HOME", &account.home).env("HOSTNAME", &self.hostname);
         command.envs(environment).envs(own);
 
         self.namespace.place(command);
-        let path = CString::new(directory.as_os_str().as_bytes()).expect("the folder was created");
+        let path = CString::new(directory.as_os_str().as_bytes()).expect("the folder has no NUL");
         before_exec::add(command, vec![Step::Enter(Arc::clone(view)), Step::ChangeFolder { path, is_needed: true }]);
-        users::run_as(command, &self.user, &account.groups);
+        let owner = Owner { user: account.user, group: account.group };
+        users::run_as(command, &self.user, owner, &account.groups);
     }
 }
