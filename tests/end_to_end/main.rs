@@ -37,6 +37,7 @@ mod evidence;
 mod examples;
 #[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
 mod excuses;
+mod exemptions;
 mod explain;
 mod fail_fast;
 mod fail_overs;
@@ -46,6 +47,7 @@ mod folder;
 #[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
 mod guides;
 mod help;
+mod hooks;
 mod hosts;
 mod identity;
 mod inside_faults;

@@ -3,12 +3,12 @@
 use super::small_system::SmallSystem;
 use std::{collections::BTreeSet, fs};
 
-const IDLE: &str = "exec sleep 9999";
+pub(super) const IDLE: &str = "exec sleep 9999";
 const LISTEN: &str = "exec python3 -S server.py";
-const SCHEDULE: &str = "--schedule faults.toml --time-limit 4s";
+pub(super) const SCHEDULE: &str = "--schedule faults.toml --time-limit 4s";
 
 /// Each role is its name, its script, and more keys. A script starts in the data folder, which has `again` after a restart.
-fn stack(roles: &[(&str, &str, &str)]) -> SmallSystem {
+pub(super) fn stack(roles: &[(&str, &str, &str)]) -> SmallSystem {
     let mut text = "test.nodes = 1\nlogs.violations = ['WRONG']\n".to_owned();
     for (position, (name, script, keys)) in roles.iter().enumerate() {
         let table = if position == 0 { format!("[node]\nrole = '{name}'") } else { format!("[roles.'{name}']") };
@@ -20,12 +20,12 @@ fn stack(roles: &[(&str, &str, &str)]) -> SmallSystem {
     SmallSystem::new("").file("server.py", server).file("system.toml", &text)
 }
 
-fn with_fault(system: SmallSystem, fields: &str) -> SmallSystem {
+pub(super) fn with_fault(system: SmallSystem, fields: &str) -> SmallSystem {
     system.faults(&[&format!("{fields}, nodes = ['n1'], start = '1s', duration = '2s'")])
 }
 
 #[track_caller]
-fn assert_says(system: &SmallSystem, options: &str, code: i32, parts: &[&str]) {
+pub(super) fn assert_says(system: &SmallSystem, options: &str, code: i32, parts: &[&str]) {
     let said = system.run(&format!("test --system system.toml --deterministic --seed 1 {options}"), code);
     for part in parts {
         assert!(said.contains(part), "`{part}` is missing in: {said}");
@@ -203,4 +203,35 @@ fn a_node_that_is_never_ready_again_gets_its_time_only_once() {
     let (before, _) = said.split_once(" verdict ").expect("a verdict");
     let seconds: f64 = before.split_whitespace().nth_back(1).and_then(|time| time.parse().ok()).expect("a time");
     assert!((43.0..50.0).contains(&seconds), "{said}");
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_health_check_keeps_to_its_interval() {
+    // After a success, another check within 19 s locks the service for good.
+    let check = "cd $1; kill -0 $(cat serving) || exit 1; now=$(date +%s)
+                 [ $now -lt $(($(cat last || echo 0) + 19)) ] && : > locked
+                 [ ! -e locked ] && echo $now > last";
+    let limited = |interval: &str, script: &str| {
+        let keys = format!("ready = ['sh', 'check.sh', '{{data}}']\nhealth_schedule.interval = '{interval}'");
+        let script = format!("rm -f last; {script}; echo $$ > serving; {IDLE}");
+        with_fault(stack(&[("api", &script, &keys)]).file("check.sh", check), "nemesis = 'kill'")
+    };
+    assert_says(&limited("20s", "sleep 3"), "--nemesis kill,pause", 0, &[]);
+    assert_says(&limited("1s", "sleep 3"), "--nemesis kill,pause", 1, &["stayed unhealthy"]);
+    assert_says(&limited("20s", "[ -e again ] && : > locked"), SCHEDULE, 1, &["stayed unhealthy for 3m20s"]);
+    assert_says(&limited("1h", "sleep 3"), SCHEDULE, 0, &["ran only at its starts"]);
+    // The checks come after 6.4 s and 12.8 s.
+    assert_says(&limited("20s", "sleep 7").node("start_limit = '8s'"), SCHEDULE, 0, &[]);
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_real_run_leaves_no_file_in_the_temporary_folders() {
+    let name = format!("whitewater-test-mark-{}", std::process::id());
+    let script = format!("mkdir /tmp/{name} /var/tmp/{name} && echo made && {IDLE}");
+    stack(&[("api", &script, "ready = 'log:made'")]).test("--nemesis none --time-limit 1s --recovery 1s", 0);
+    for folder in ["/tmp", "/var/tmp"] {
+        assert!(fs::remove_dir(format!("{folder}/{name}")).is_err(), "{folder} has kept it");
+    }
 }

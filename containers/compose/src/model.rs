@@ -38,6 +38,7 @@ pub struct Service {
     pub scale: Option<Parsed<u32>>,
     pub deploy: Deploy,
     pub restart: String,
+    pub labels: BTreeMap<String, Option<String>>,
     pub post_start: Vec<Hook>,
     pub pre_stop: Vec<Hook>,
     pub stop_signal: String,

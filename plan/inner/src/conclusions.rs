@@ -2,7 +2,10 @@
 
 use crate::system_source;
 use whitewater_engine::system::System;
-use whitewater_model::test::{Container, Mount, RunSpec};
+use whitewater_model::{
+    span::Span,
+    test::{Container, Mount, RunSpec},
+};
 
 /// The length of an ID in the lists of Docker.
 const SHORT_ID: usize = 12;
@@ -26,6 +29,13 @@ pub fn of(test: &RunSpec, system: &dyn System) -> Vec<String> {
         sentences.push(format!("{role} ({nodes}) is {kind}: image {} ({id}), user {user}", container.image));
         if !is_job {
             sentences.push(format!("{role} {}", data(&container, is_dependency)));
+        }
+        let spec = system.spec().role(Some(&role));
+        if let Some(interval) = spec.check_interval() {
+            let interval = Span(interval);
+            sentences.push(format!(
+                "{role} has its health checked every {interval}, so each fault may take that much longer"
+            ));
         }
         for (template, commands) in &container.templates {
             sentences.push(format!("{role} runs these commands of the template {template}: {}", commands.join(", ")));

@@ -3,7 +3,7 @@
 use crate::{
     Options, TestOptions, commands, config,
     planning::{binaries, validated},
-    reproduce,
+    registry, reproduce,
     schedule::ScheduleFile,
     system_defaults::{self, SystemDefaults},
     system_file,
@@ -136,7 +136,13 @@ impl Planner {
                 .filter(|rate| (1.0..commands::RATE).contains(rate) && self.system.spec().is_application());
             settings.rate = if is_chosen { self.settings[&variant].rate } else { lower.or(Some(commands::RATE)) };
         }
+        let is_group = |name: &String| [registry::ALL, registry::SWARM].contains(&name.as_str());
+        let is_chosen = self.chosen.iter().any(|name| name == "nemesis");
+        let are_named = is_chosen && !settings.nemesis.iter().flatten().any(is_group);
         let mut test = validated(settings, &*self.system, self.system_file.clone())?;
+        if !are_named {
+            nemesis::leave_out_exempt(&mut test, &*self.system);
+        }
         test.reproduce = self.command(&test, &reproduce::nemeses(&test));
         Ok(test)
     }

@@ -232,6 +232,9 @@ fn nemeses(names: &[String], has_upgrade: bool, seed: u64, system: &dyn System) 
     let named = |families: Vec<&Family>| Vec::from_iter(families.iter().map(|family| family.name.to_owned()));
     let mut found = match names {
         [name] if name == registry::NONE => Vec::new(),
+        [name] if alone.contains(&name.as_str()) && suitable(system).is_empty() => {
+            return Err(format!("--nemesis {name}: `exempt` leaves nothing for a fault to hit"));
+        }
         [name] if name == registry::ALL => named(suitable(system)),
         [name] if name == registry::SWARM => named(swarm(seed, suitable(system))),
         names => names.to_vec(),

@@ -266,3 +266,34 @@ fn a_command_that_dies_with_its_tracer_is_not_accused() {
         assert_eq!(said.contains("its tracer was ended by SIGKILL"), code == 255, "{said}");
     }
 }
+
+const WITH_HOOKS: &str = r#"
+services:
+  web:
+    image: checked
+    user: app
+    command: sleep 9999
+    post_start:
+      - command: sh -c 'echo $$(id -u) $$PWD $$WORD'
+        user: root
+        working_dir: /etc
+        environment: [WORD=first]
+    pre_stop:
+      - command: [sh, -c, 'echo $$(id -u) $$(cat /tmp/checks)']
+"#;
+
+#[test]
+#[ignore = "needs BusyBox and a sandbox"]
+fn hooks_have_their_own_settings_and_the_check_of_an_image_keeps_its_interval() {
+    let stack = Stack::new();
+    let health_check = Some(["sh", "-c", "echo check >> /tmp/checks"].map(str::to_owned).into());
+    stack.build("checked", &Config { health_check, health_interval_ms: Some(200_000), ..Config::default() });
+    stack.write("project/compose.yaml", WITH_HOOKS);
+    stack.write("project/commands/serial_driver_work", "#!/bin/sh\n");
+    stack.test("--deterministic --commands commands --nemesis none --time-limit 5s", 0);
+    assert_eq!(stack.read("project/runs/latest/nodes/n1/hooks"), "0 /etc first\n999 check check\n");
+
+    stack.write("project/compose.yaml", &format!("{WITH_HOOKS}    healthcheck: {{disable: true}}"));
+    stack.test("--commands commands --nemesis none --time-limit 1s", 0);
+    assert!(stack.read("project/runs/latest/nodes/n1/hooks").starts_with("0 /etc first\n"));
+}

@@ -80,7 +80,7 @@ fn stringify(value: &mut Value) {
 
 fn service_field(key: &str, value: Value, paths: &Paths<'_>) -> Value {
     match key {
-        "environment" => mapping(value, |item| split(item, &['='])),
+        "environment" | "labels" => mapping(value, |item| split(item, &['='])),
         "extra_hosts" => mapping(value, |item| split(item, &['=', ':'])),
         "depends_on" => mapping(value, |name| (name, json!({"condition": "service_started", "required": "true"}))),
         "networks" => mapping(value, |name| (name, Value::Null)),

@@ -19,6 +19,11 @@ use std::collections::BTreeMap;
 /// No test has this many nodes.
 const REPLICAS_MAX: u32 = 100;
 
+/// The label with which set-ups for Antithesis keep faults from a service, and its words with the groups that they stand for.
+const EXEMPTION_LABEL: &str = "com.antithesis.exclude_from_faults";
+const EXEMPTION_WORDS: [(&str, &str); 4] =
+    [("network", "network"), ("kill", "crashes"), ("pause", "pauses"), ("stop", "shutdowns")];
+
 /// The facts about the whole stack that each role needs.
 pub struct Context<'a> {
     pub stack: &'a Stack,
@@ -40,6 +45,7 @@ pub fn table(name: &str, context: &Context<'_>, report: &mut Report) -> Mapping 
     role.restart();
     role.stop();
     role.hooks();
+    role.exempt();
     role.table
 }
 
@@ -237,6 +243,28 @@ impl Role<'_> {
     fn stop(&mut self) {
         self.set("stop_grace", self.service.stop_grace_period.map(|Parsed(time)| super::time_text(*time)));
         self.set("stop_signal", self.service.stop_signal.as_str());
+    }
+
+    fn exempt(&mut self) {
+        let Some(Some(label)) = self.service.labels.get(EXEMPTION_LABEL) else { return };
+        let label = label.to_lowercase();
+        let words = Vec::from_iter(label.split(',').map(str::trim).filter(|word| !word.is_empty()));
+        if EXEMPTION_WORDS.iter().all(|(word, _)| words.contains(word)) {
+            // The label has no words for the other faults.
+            return self.set("exempt", true);
+        }
+        let mut groups = Vec::new();
+        for word in words {
+            match EXEMPTION_WORDS.iter().find(|(known, _)| *known == word) {
+                Some((_, group)) => groups.push(*group),
+                None if self.is_overridden("exempt") => {}
+                None => {
+                    let remedy = "write network, kill, pause or stop, or set `exempt` in `x-whitewater`";
+                    self.report.refuse(self.name, "labels", format!("{EXEMPTION_LABEL} has {word:?}; {remedy}"));
+                }
+            }
+        }
+        self.set("exempt", groups);
     }
 
     fn hooks(&mut self) {

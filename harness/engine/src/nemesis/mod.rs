@@ -7,6 +7,7 @@
 //!
 //! For other systems than the own store, `paced.rs` times the faults during the run, unless the user has set their times.
 
+mod exemption;
 mod family;
 mod faults;
 mod injection;
@@ -18,6 +19,7 @@ mod plan;
 mod target;
 mod traits;
 
+pub use exemption::{ALL_FAULTS, Exemptions, exemption_words};
 pub use family::{Family, aiming_at_processes, are_all, equipment, usual_families};
 pub(crate) use family::{gaps, warnings};
 pub(crate) use faults::UNEXPLAINED;
@@ -32,7 +34,9 @@ pub(crate) use injection::{
 };
 pub use kind::{Aim, Aims, FaultKind};
 pub(crate) use need::are_named;
-pub use need::{Need, for_schedule, is_suitable, refusal, refusal_of_schedule, suitable};
+pub use need::{
+    Need, for_schedule, is_suitable, leave_out_exempt, possible_actions, refusal, refusal_of_schedule, suitable,
+};
 pub use parameter::{Domain, Parameter, Parameters, Value};
 pub(crate) use plan::call::has_stopped_drivers;
 pub use plan::{

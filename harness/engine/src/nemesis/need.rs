@@ -1,11 +1,11 @@
 //! The requirements of faults for the system under test, besides processes that can be started and signalled. The
 //! runner refuses a fault whose requirement is not met before it starts anything.
 
-use super::{Aim, Event, Family, FaultKind, PlannedFault, Target, Wait, are_all, usual_families};
+use super::{Aim, Event, Exemptions, Family, FaultKind, PlannedFault, Target, Wait, are_all, usual_families};
 use crate::{
     clock,
     net::grudge::Shape,
-    system::{InnerFaults, NodePart, Profile, System},
+    system::{Action, InnerFaults, NodePart, Profile, System, tests_clients},
     test::{Equipment, NetworkKind, RunSpec, Test},
 };
 
@@ -121,7 +121,10 @@ impl FaultKind {
 /// Returns the usual families of which this system can have faults.
 pub fn suitable(system: &dyn System) -> Vec<&'static Family> {
     let profile = Profile::flags_of(system);
-    let test = RunSpec::new(Test { network: profile.network.unwrap_or_default(), ..Test::default() });
+    let roles = system.spec().roles.clone();
+    // The first role may have links among its own nodes.
+    let nodes = roles.iter().filter_map(|role| role.count).fold(2, usize::saturating_add).min(u8::MAX.into());
+    let test = RunSpec::new(Test { network: profile.network.unwrap_or_default(), roles, nodes, ..Test::default() });
     let is_met =
         |kind: &&FaultKind| is_suitable(kind, system, &test) && (profile.has_server || !kind.traits.is_for_servers);
     usual_families().filter(|family| family.kinds.iter().any(is_met)).collect()
@@ -129,7 +132,8 @@ pub fn suitable(system: &dyn System) -> Vec<&'static Family> {
 
 /// Returns whether the user has named each nemesis of a test, and not chosen `all` or `swarm`.
 pub(crate) fn are_named(test: &RunSpec, system: &dyn System) -> bool {
-    let mut demanded = suitable(system).into_iter().filter(|family| !family.kinds[0].traits.is_added_later);
+    let is_demanded = |family: &&Family| !family.kinds[0].traits.is_added_later && !is_exempt(family, system, test);
+    let mut demanded = suitable(system).into_iter().filter(is_demanded);
     let has_all_suitable = demanded.all(|family| test.nemesis.iter().any(|name| name == family.name));
     !(test.swarm || are_all(&test.nemesis) || has_all_suitable)
 }
@@ -139,6 +143,57 @@ pub fn is_suitable(kind: &FaultKind, system: &dyn System, test: &RunSpec) -> boo
     kind.needs.is_met(system, test)
         && (kind.traits.message_fate.is_none() || can_await_messages(test))
         && !lacks_target(kind, system, test)
+        && !is_ruled_out(kind, system, test)
+}
+
+/// Removes the nemeses of a test for which the exemptions leave no target. If that holds for all, they stay to be refused.
+pub fn leave_out_exempt(test: &mut RunSpec, system: &dyn System) {
+    let mut left = test.nemesis.clone();
+    left.retain(|name| !Family::find(name).is_some_and(|family| is_exempt(family, system, test)));
+    if !left.is_empty() {
+        test.nemesis = left;
+    }
+}
+
+fn is_exempt(family: &Family, system: &dyn System, test: &RunSpec) -> bool {
+    family.kinds.iter().any(|kind| is_ruled_out(kind, system, test))
+        && !family.kinds.iter().any(|kind| is_suitable(kind, system, test))
+}
+
+/// Returns the actions that the role of the test and the exemptions allow.
+pub fn possible_actions(system: &dyn System, test: &Test) -> Vec<Action> {
+    let spec = system.spec();
+    let kind = usual_families().flat_map(|family| family.kinds).find(|kind| kind.needs == Need::Actions);
+    let kind = kind.expect("a kind runs the actions");
+    let mut actions = spec.actions.clone();
+    actions.retain(|Action { role, .. }| test.aims_at(role.as_deref()) && !kind.spares(spec.role(role.as_deref())));
+    actions
+}
+
+/// Returns whether the exemptions leave no target for a kind of fault.
+fn is_ruled_out(kind: &FaultKind, system: &dyn System, test: &RunSpec) -> bool {
+    let exemptions = Exemptions::of(system, test);
+    if !exemptions.covers_any(kind) {
+        return false;
+    }
+    let open = exemptions.open_to(kind, test.node_names());
+    let is_target = |node: &String| {
+        let role = test.role_name(node);
+        let is_spared = kind.is_invasive() && test.role.is_none() && system.spec().role(Some(role)).is_dependency;
+        test.aims_at(Some(role)) && !is_spared
+    };
+    let has_target = open.iter().any(is_target);
+    match kind.needs {
+        Need::Members | Need::Transfer => kind.spares(&system.spec().first_role),
+        Need::Actions => possible_actions(system, test).is_empty(),
+        Need::Links => {
+            let reaches_clients = kind.reaches_clients(test) && tests_clients(system, test);
+            !has_target || (open.len() < 2 && !reaches_clients)
+        }
+        // Such a fault takes any connection of its node, whose other end may be exempt.
+        Need::SimulatedTcp if kind.traits.message_fate.is_none() => true,
+        _ => !has_target,
+    }
 }
 
 /// Returns whether the role of the test, or the dependencies of the system, leave no node for a kind of fault.
@@ -178,6 +233,16 @@ pub fn refusal(faults: &[PlannedFault], system: &dyn System, test: &RunSpec) -> 
     if let Some(kind) = kinds.clone().find(|kind| kind.needs.is_met(system, test) && lacks_target(kind, system, test)) {
         let reason = if kind.is_invasive() { "each role is a dependency" } else { "--role names a role without it" };
         return Some(format!("{name} cannot have the fault `{}`: {reason}", kind.full_name()));
+    }
+    let exemptions = Exemptions::of(system, test);
+    if let Some(refusal) = faults.iter().find_map(|fault| exemptions.refusal(fault, test)) {
+        return Some(format!("{name}: {refusal}"));
+    }
+    if let Some(kind) = kinds.clone().find(|kind| kind.needs.is_met(system, test) && is_ruled_out(kind, system, test)) {
+        return Some(format!(
+            "{name} cannot have the fault `{}`: `exempt` leaves nothing for it to hit",
+            kind.full_name()
+        ));
     }
     if let Some(kind) = kinds.find(|kind| !is_suitable(kind, system, test)) {
         return Some(format!("{name} cannot have the fault `{}`: it needs {}", kind.full_name(), kind.needs.summary()));

@@ -54,6 +54,8 @@ pub struct Traits {
     /// Whether the fault need not cause an election if it hits one follower.
     #[doc(hidden)]
     pub is_quiet: bool,
+    /// Whether the fault asks nodes to shut down before it kills them.
+    pub(super) is_graceful: bool,
     /// Whether a served disk loses data that was not synced.
     pub(crate) loses_unsynced: bool,
     /// Whether the fault needs breakpoints. A search gives it trials of its own.
@@ -99,6 +101,7 @@ impl Traits {
     pub(super) const NONE: Traits = Traits {
         fails_over: false,
         is_quiet: false,
+        is_graceful: false,
         loses_unsynced: false,
         is_inside_code: false,
         needs_no_target: false,

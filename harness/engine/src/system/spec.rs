@@ -156,6 +156,10 @@ impl SystemSpec {
         [&self.first_role].into_iter().chain(self.other_roles.values())
     }
 
+    pub fn has_exemptions(&self) -> bool {
+        self.role_specs().any(|role| !role.exempt.is_empty())
+    }
+
     /// Returns whether any role is a dependency.
     pub fn is_application(&self) -> bool {
         self.role_specs().any(|role| role.is_dependency)

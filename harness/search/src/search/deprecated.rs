@@ -118,6 +118,7 @@ impl Episodes<'_> {
             has_trace: self.has_trace,
             nodes: self.test.first_nodes(),
             dependencies: Vec::new(),
+            exemptions: Default::default(),
             load: 1.0,
             last_group: Group::Leader,
             main_group: Group::Leader,

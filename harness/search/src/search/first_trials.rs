@@ -28,7 +28,8 @@ impl Space {
     /// Returns the kind of fault with which the first trial removes the leader.
     fn measuring_kind(&self) -> Option<&'static FaultKind> {
         let is_aimed = self.usual.role.is_some() || self.usual.process.is_some();
-        let with = |processes| self.kinds.iter().find(|kind| kind.traits.fails_over && kind.processes == processes);
+        let removes_leader = |kind: &FaultKind| kind.traits.fails_over && !kind.spares(&self.system.spec().first_role);
+        let with = |processes| self.kinds.iter().find(|kind| removes_leader(kind) && kind.processes == processes);
         // The longer trial costs a simulation little time.
         let other = with(Processes::Stopped).or(with(Processes::Untouched)).filter(|_| self.usual.deterministic);
         let kind = with(Processes::Killed).or(other);

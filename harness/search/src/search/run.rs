@@ -148,6 +148,7 @@ impl<'a> Search<'a> {
                 state.coverage.features.list(&space.profile.features);
             }
             space.action_names().for_each(|name| _ = state.coverage.actions.entry(name).or_default());
+            space.left_out().actions.into_iter().for_each(|name| _ = state.coverage.actions.entry(name).or_default());
             space.usual.variant.iter().for_each(|name| _ = state.variants.entry(name.clone()).or_default());
         }
         self.variants.left_out.iter().for_each(|(name, _)| _ = state.variants.entry(name.clone()).or_default());
@@ -172,6 +173,12 @@ impl<'a> Search<'a> {
         let used = Vec::from_iter(self.sources.iter().filter(|name| self.state.sources.contains_key(*name)).cloned());
         if !used.is_empty() {
             self.state.gaps.add(Gap::ChosenSources { sources: used }, self.state.drawn - drawn_before);
+        }
+        let mut faults = Vec::from_iter(self.variants.spaces.iter().flat_map(|space| space.left_out().faults));
+        faults.sort();
+        faults.dedup();
+        if !faults.is_empty() {
+            self.state.gaps.add(Gap::LeftOutByAim { faults }, self.state.drawn - drawn_before);
         }
         self.state.is_finished = !self.listener.is_interrupted();
         self.state.unused_s = if self.budget.counts_trials() { 0.0 } else { self.budget.left().as_secs_f64() };

@@ -37,6 +37,12 @@ pub struct Space {
     pub(super) profile: Profile,
 }
 
+pub(super) struct LeftOut {
+    /// The full names of their kinds.
+    pub faults: Vec<String>,
+    pub actions: Vec<String>,
+}
+
 impl Space {
     /// # Errors
     /// If the test leaves nothing to search.
@@ -168,7 +174,26 @@ impl Space {
     /// Returns the actions that trials can have.
     pub(super) fn action_names(&self) -> impl Iterator<Item = String> {
         let is_allowed = self.kinds.iter().any(|kind| kind.needs == Need::Actions);
-        self.system.spec().actions.iter().filter(move |_| is_allowed).map(|action| action.name.clone())
+        let actions = if is_allowed { nemesis::possible_actions(&*self.system, &self.usual) } else { Vec::new() };
+        actions.into_iter().map(|action| action.name)
+    }
+
+    /// Returns the faults and the actions that trials would have without the role, the process and the exemptions of the test.
+    /// A kind of fault that only exemptions rule out is missing, because each trial names these.
+    pub(super) fn left_out(&self) -> LeftOut {
+        let (system, are_named) = (&*self.system, !self.is_free("nemesis"));
+        let unaimed = self.usual.with(|base| Test { role: None, process: None, ..base });
+        let mut kinds = kinds(&unaimed, system, are_named).unwrap_or_default();
+        let has_actions = !are_named || kinds.iter().any(|kind| kind.needs == Need::Actions);
+        kinds.retain(|kind| !self.kinds.contains(kind) && kind.needs != Need::Rate);
+        let races = nemesis::pauses::kind();
+        if unaimed != self.usual && !are_named && nemesis::is_suitable(races, system, &unaimed) {
+            kinds.push(races);
+        }
+        let possible = Vec::from_iter(self.action_names());
+        let mut actions = Vec::from_iter(system.spec().actions.iter().map(|action| action.name.clone()));
+        actions.retain(|name| has_actions && !possible.contains(name));
+        LeftOut { faults: kinds.iter().map(|kind| kind.full_name()).collect(), actions }
     }
 
     pub(super) fn kind_for_crash(&self, crash: Crash) -> Option<&'static FaultKind> {
@@ -227,5 +252,9 @@ fn kinds(usual: &RunSpec, system: &dyn System, are_named: bool) -> Result<Vec<&'
             && kind.needs != Need::NewProgram
             && (has_peers || !needs_peers || hits_clients)
     };
-    Ok(families.iter().flat_map(|family| family.kinds).copied().filter(is_possible).collect())
+    let kinds = Vec::from_iter(families.iter().flat_map(|family| family.kinds).copied().filter(is_possible));
+    if !are_named && system.spec().has_exemptions() && kinds.iter().all(|kind| kind.needs == Need::Rate) {
+        return Err(format!("{}: `exempt` leaves nothing for a fault to hit", system.spec().name));
+    }
+    Ok(kinds)
 }

@@ -14,6 +14,7 @@ use super::{
 };
 use crate::{
     nearest::find_named,
+    nemesis::{ALL_FAULTS, exemption_words},
     protocol::program::operation_names,
     span::Span,
     system::{ActionTarget, Condition, Endings, LogRules, Pattern, Restart, StopProcess},
@@ -174,6 +175,22 @@ fn actions<'de, D: Deserializer<'de>>(deserializer: D) -> Result<BTreeMap<String
     Ok(BTreeMap::deserialize(deserializer)?.into_iter().map(action).collect())
 }
 
+/// Deserializes a truth value, a nemesis or a group of faults, or a list of these names.
+fn exempt<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::Error> {
+    let written = match Value::deserialize(deserializer)? {
+        Value::Bool(false) => Vec::new(),
+        Value::Bool(true) => vec![ALL_FAULTS.into()],
+        Value::Array(words) => words,
+        word => vec![word],
+    };
+    let mut words = BTreeSet::new();
+    for word in written {
+        let word = word.as_str().ok_or_else(|| Error::custom("`exempt` is true, false, or a list of nemeses"))?;
+        words.insert(find_named("nemesis or group", word, exemption_words(), |known| known).map_err(Error::custom)?);
+    }
+    Ok(words.into_iter().map(str::to_owned).collect())
+}
+
 /// The values for `{variant:NAME}`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(try_from = "BTreeMap<String, Value>")]
@@ -285,6 +302,8 @@ pub struct NodeDescription {
     pub(super) dependency: bool,
     #[serde(default, deserialize_with = "lifecycle::restart")]
     pub(super) supervised: Restart,
+    #[serde(default, deserialize_with = "exempt")]
+    pub(super) exempt: Vec<String>,
     #[serde(default)]
     pub(super) job: bool,
     #[serde(default)]

@@ -53,7 +53,7 @@ fn role(description: &Description, name: &str, node: &NodeDescription) -> RoleSp
         may_end_unchecked: node.has_foreign_check && !is_awaited && node.supervised != Restart::Always,
         health_timeout: node.health_timeout.map(|Span(time)| time),
         health_schedule: node.schedule(),
-        exempt: Vec::new(),
+        exempt: node.exempt.clone(),
         checks_only_start: matches!(node.ready, Ready::Log(_)) || node.schedule().is_some_and(|it| it.is_too_rare()),
         must_regain_health: node.image.is_some(),
         exposed_ports: node.exposed_ports.clone(),

@@ -1,6 +1,9 @@
 //! Tries the start of a system without a workload, and one restart of each role.
 
-use super::system::{Lines, finish, since};
+use super::{
+    roles::kill,
+    system::{Lines, finish, since},
+};
 use crate::{cluster::Cluster, store::RunDir, system::System, test::RunSpec};
 use std::{sync::Arc, time::Instant};
 
@@ -23,6 +26,8 @@ pub(super) async fn examine(test: &RunSpec, system: Arc<dyn System>, run: &RunDi
         for node in &nodes {
             let outcome = if test.job_names().contains(node) || cluster.has_completed(node) {
                 Ok("it has exited with 0, and gets no faults".to_owned())
+            } else if kill().spares(cluster.role_spec(node)) {
+                Ok(format!("{node} is exempt from kills, so it was not restarted"))
             } else {
                 restart(&cluster, node).await
             };

@@ -2,7 +2,7 @@
 
 use crate::{
     checker::Results,
-    nemesis::{AtCall, FAMILIES, PlannedFault},
+    nemesis::{AtCall, FAMILIES, FaultKind, PlannedFault},
     store::RunDir,
     system::System,
     test::{RunSpec, Test},
@@ -43,6 +43,9 @@ pub async fn advice(
     if servers.is_empty() || own.iter().all(|role| system.spec().role(Some(role)).is_supervised()) {
         return lines;
     }
+    if servers.iter().any(|role| kill().spares(system.spec().role(Some(role)))) {
+        return lines;
+    }
     let faults = outage(&servers, test);
     let (nemesis, out) = (PlannedFault::families(&faults), folder.path().join("outage"));
     let ended =
@@ -59,10 +62,13 @@ pub async fn advice(
     lines
 }
 
-fn outage(roles: &[&str], test: &RunSpec) -> Vec<PlannedFault> {
+pub(super) fn kill() -> &'static FaultKind {
     let mut kinds = FAMILIES.iter().flat_map(|family| family.kinds);
-    let kill = kinds.find(|kind| kind.traits.at_call == Some(AtCall::Kill)).expect("a kind kills");
+    kinds.find(|kind| kind.traits.at_call == Some(AtCall::Kill)).expect("a kind kills")
+}
+
+fn outage(roles: &[&str], test: &RunSpec) -> Vec<PlannedFault> {
     let nodes = Vec::from_iter(roles.iter().filter_map(|role| test.nodes_of(role)).flatten());
-    let fault = PlannedFault::at_once(kill, &nodes[0], test.seed, test);
+    let fault = PlannedFault::at_once(kill(), &nodes[0], test.seed, test);
     vec![PlannedFault { nodes, start_ns: OUTAGE_NS.start, end_ns: OUTAGE_NS.end, ..fault }]
 }

@@ -274,6 +274,10 @@ impl Subject<'_> {
         let limit = cluster.profile().fail_over;
         let leader = if cluster.profile().names_leader { self.leader(None).await.ok() } else { None };
         let node = leader.as_ref().unwrap_or(&cluster.nodes()[0]);
+        if super::roles::kill().spares(cluster.role_spec(node)) {
+            (lines.print)("note     restart: not tried, because the first role is exempt from kills");
+            return;
+        }
         let first = test.first_nodes().len();
         let can_fail_over =
             first > test.roles.first().map(|role| role.needs).unwrap_or_default().of(first) && first > 1;

@@ -29,6 +29,7 @@ pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
     processes: Processes::Killed,
     purposes: &[(Any, 2.0), (Removal, 1.0), (Restart, 1.0)],
     traits: Traits {
+        is_graceful: true,
         is_for_servers: true,
         is_added_later: true,
         may_act_as: Some(kill::FAMILY.name),

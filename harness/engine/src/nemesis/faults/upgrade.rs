@@ -17,7 +17,7 @@ pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
     aims: Aims::Nodes(&[All]),
     processes: Processes::Restarted,
     purposes: &[(Any, 1.0)],
-    traits: Traits { words: Words::Shown("restarted {nodes}"), ..Traits::NONE },
+    traits: Traits { is_graceful: true, words: Words::Shown("restarted {nodes}"), ..Traits::NONE },
     inject: |context, planned, fault| Box::pin(inject(context, planned, fault)),
 }]);
 

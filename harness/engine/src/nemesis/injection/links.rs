@@ -36,10 +36,11 @@ impl NemesisContext<'_> {
         };
         let mut chosen = match shape {
             Some(shape) if planned.links.is_empty() => self.draw(shape, &planned, fault).await,
-            _ => named(shape, self.cluster.nodes(), &planned, fault),
+            _ => named(shape, &self.open_nodes(&planned), &planned, fault),
         };
         if planned.links.is_empty() {
-            let more = self.further_links(&planned, &fault.nodes);
+            let mut more = self.further_links(&planned, &fault.nodes);
+            more.retain(|link| !self.exemptions.covers_link(link, planned.kind));
             if more.iter().any(Link::is_of_clients) {
                 chosen.phrase = match chosen.links.is_empty() {
                     true => format!("the links of clients to {}", fault.nodes.join(" ")),
@@ -56,6 +57,11 @@ impl NemesisContext<'_> {
             return None;
         }
         Some((chosen, planned))
+    }
+
+    /// Returns the nodes whose links a fault may hit.
+    fn open_nodes(&self, planned: &PlannedFault) -> Vec<String> {
+        self.exemptions.open_to(planned.kind, self.cluster.nodes().to_vec())
     }
 
     /// Returns the links that a fault around these nodes hits besides those of its shape.
@@ -111,7 +117,7 @@ impl NemesisContext<'_> {
         let nodes = self.without_completed(role::candidates(planned, cluster.system(), cluster.test()));
         if nodes.len() <= 1 {
             // A role with a single node has links only to other roles.
-            return named(None, cluster.nodes(), &PlannedFault { nodes, ..planned.clone() }, fault);
+            return named(None, &self.open_nodes(planned), &PlannedFault { nodes, ..planned.clone() }, fault);
         }
         let leader = leader.filter(|leader| nodes.contains(leader));
         let down: Vec<String> = nodes.iter().filter(|node| !self.lives(node)).cloned().collect();

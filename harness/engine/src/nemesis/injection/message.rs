@@ -37,7 +37,15 @@ impl NemesisContext<'_> {
     /// Returns the reason why the fault did not begin.
     pub(super) async fn await_message(&self, planned: &mut PlannedFault, fault: &mut Fault) -> Result<Trap, String> {
         let hosts = self.cluster.hosts();
-        let awaited = self.awaited(planned, &hosts).await?;
+        let mut awaited = self.awaited(planned, &hosts).await?;
+        if planned.kind.traits.message_fate.is_some() && self.exemptions.covers_any(planned.kind) {
+            awaited
+                .routes
+                .retain(|ends| !ends.iter().any(|end| self.exemptions.covers(hosts.name(*end), planned.kind)));
+            if awaited.routes.is_empty() {
+                return Err("each such message has an exempt node at one end".to_owned());
+            }
+        }
         let caught = self.catch(awaited).await.map_err(|error| format!("the simulator has refused it: {error}"))?;
         let (trap, Sent { message, time, .. }) = caught.ok_or("no such message was sent in the time for faults")?;
 

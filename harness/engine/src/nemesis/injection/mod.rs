@@ -11,7 +11,7 @@ pub(super) mod run;
 pub(super) mod turn;
 
 use super::{
-    Aim, Domain, Event, FAMILIES, Parameter, PlannedFault, Sink, Target, Wait, are_named,
+    Aim, Domain, Event, Exemptions, FAMILIES, Parameter, PlannedFault, Sink, Target, Wait, are_named,
     plan::{role, step, wait},
 };
 use crate::cluster::reservation::{Reservation, Reservations};

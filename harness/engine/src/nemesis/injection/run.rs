@@ -2,7 +2,7 @@
 //! evidence. All faults run concurrently within one task, so a fault that takes long to undo does not delay the others.
 
 use super::{
-    Aim, PlannedFault, Reservation, Reservations, Target,
+    Aim, Exemptions, PlannedFault, Reservation, Reservations, Target,
     role::{self, ROLE},
     wait::Stage,
 };
@@ -107,6 +107,7 @@ pub(crate) struct Choice {
 pub(crate) struct NemesisContext<'a> {
     pub cluster: &'a Cluster,
     pub reservations: &'a Reservations,
+    pub(super) exemptions: Exemptions,
     /// Locked by a fault that changes the members or damages their data, until that is undone, so that there is only
     /// one such fault at a time. True if the original members could not be restored.
     pub operator: Mutex<bool>,
@@ -137,6 +138,7 @@ impl<'a> NemesisContext<'a> {
         NemesisContext {
             cluster,
             reservations: &cluster.reservations,
+            exemptions: Exemptions::of(cluster.system(), cluster.test()),
             operator: Mutex::default(),
             core: OnceLock::new(),
             episodes: Mutex::default(),
@@ -267,7 +269,8 @@ impl<'a> NemesisContext<'a> {
                 }
                 (chosen.name(), nodes)
             }
-            _ => (Fault::NAMED, self.without_completed(planned.nodes.clone())),
+            // A fault that waits for a message learns its node only then.
+            _ => (Fault::NAMED, self.without_completed(self.exemptions.open_to(planned.kind, planned.nodes.clone()))),
         };
         let names = if nodes.is_empty() { "no node".to_owned() } else { nodes.join(" ") };
         fault.target = target.to_owned();

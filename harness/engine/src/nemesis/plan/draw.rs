@@ -1,7 +1,10 @@
 //! Draws the faults of a run before it starts, as a pure function of the test. Each family has its own random
 //! generator, so adding a family does not change the faults of the others.
 
-use super::{Aim, Family, FaultKind, Need, Parameters, Wait, contract, is_suitable, role, swarm::FamilySettings};
+use super::{
+    Aim, Family, FaultKind, Need, Parameters, Wait, contract, is_suitable, possible_actions, role,
+    swarm::FamilySettings,
+};
 use crate::{
     history::Link,
     nemesis::are_named,
@@ -86,9 +89,7 @@ pub fn plan_for(system: &dyn System, test: &RunSpec) -> Vec<PlannedFault> {
         faults.retain(|fault| is_suitable(fault.kind, system, test));
         faults = PlannedFault::number(faults);
     }
-    let actions =
-        Vec::from_iter(system.spec().actions.iter().filter(|action| test.aims_at(action.role.as_deref())).cloned());
-    role::assign_actions(&mut faults, &actions, test.seed);
+    role::assign_actions(&mut faults, &possible_actions(system, test), test.seed);
     role::narrow(&mut faults, test);
     faults
 }

@@ -14,6 +14,6 @@ pub(super) mod swarm;
 pub(super) mod wait;
 
 use super::{
-    Aim, Aims, Domain, EPISODE, Event, FAMILIES, Family, FaultKind, Need, Parameter, Parameters, PlannedFault, Target,
-    Value, Wait, is_suitable,
+    Aim, Aims, Domain, EPISODE, Event, Exemptions, FAMILIES, Family, FaultKind, Need, Parameter, Parameters,
+    PlannedFault, Target, Value, Wait, is_suitable, possible_actions,
 };

@@ -1,6 +1,6 @@
 //! Faults that aim at a role, a process or an action that the system defines.
 
-use super::{Aim, Domain, Need, Parameter, PlannedFault, Target};
+use super::{Aim, Domain, Exemptions, Need, Parameter, PlannedFault, Target};
 use crate::{
     nearest, seed,
     system::{Action, ActionTarget, System},
@@ -73,9 +73,9 @@ pub fn nodes_of_role(role: &str, test: &Test) -> Result<Vec<String>, String> {
     })
 }
 
-/// Returns the nodes that a fault can hit, by its role and its process.
+/// Returns the nodes that a fault can hit, by its role, its process and the exemptions.
 pub(crate) fn candidates(fault: &PlannedFault, system: &dyn System, test: &Test) -> Vec<String> {
-    let mut nodes = of_role(fault, test);
+    let mut nodes = Exemptions::of(system, test).open_to(fault.kind, of_role(fault, test));
     if fault.kind.is_invasive() && fault.parameters.name(ROLE.name).is_none() {
         nodes.retain(|node| !system.spec().role(Some(test.role_name(node))).is_dependency);
     }

@@ -1,7 +1,7 @@
 //! Turns the drawn faults of a family into the steps of a [paced run](crate::nemesis::run_paced). This module is pure.
 
 use super::{
-    Aim, Family, Need, PlannedFault, Target,
+    Aim, Exemptions, Family, Need, PlannedFault, Target,
     role::{self, ACTION},
 };
 use crate::{
@@ -62,6 +62,10 @@ pub(crate) fn of_family(
         test.node_names()
     } else {
         Vec::new()
+    };
+    let members = match faults.first() {
+        Some(fault) => Exemptions::of(system, test).open_to(fault.kind, members),
+        None => members,
     };
     let mut steps = steps(faults, test, &members, names_leader, are_named);
     let has_turns = steps.iter().any(|step| step.purpose == Purpose::Turn);
@@ -143,6 +147,7 @@ fn steps(faults: &[&PlannedFault], test: &Test, members: &[String], names_leader
             step.fault.aim = if removes_leader(drawn) { drawn.aim } else { drawn.kind.aims.leader() };
             step.purpose = Purpose::FailOver;
         } else if test.can_hit_leader()
+            && !members.is_empty()
             && names_leader
             && removes_leader(drawn)
             && !drawn.random.is_multiple_of(ONE_SHORT_IN)

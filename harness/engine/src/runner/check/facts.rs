@@ -62,6 +62,7 @@ pub(crate) struct Facts {
     pub(crate) are_scheduled: bool,
     /// Whether the user has named each nemesis.
     pub(crate) are_named: bool,
+    pub(crate) is_leader_exempt: bool,
     /// `None` if the system does not report its leader.
     pub(crate) leaders: Option<Leaders>,
     pub(crate) node_ends: Vec<NodeEnd>,

@@ -16,8 +16,9 @@ use crate::{
     cluster::Cluster,
     disk::NodeDisk,
     history::{Fault, Outcome},
-    nemesis::{self, FaultKind, Need},
+    nemesis::{self, Family, FaultKind, Need},
     runner::workload::{actors::kind_of, long_values},
+    system::Action,
     test::{Pacing, TEMPLATES},
     verdict::{Gap, GapKind, LOGS, NETWORK, OWN_CHECK, PROCESSES, RECORD, Topic, Weight},
 };
@@ -122,7 +123,7 @@ pub(crate) fn of_faults(facts: &Facts, record: &Record, coverage: &[Situation], 
     };
     gaps.iter_mut().for_each(|gap| gap.allow_idle(&test.idle_nemeses));
     gaps.extend(nemesis::gaps(&record.faults, &record.nodes).map(remark));
-    if has_fail_overs && is_undisturbed {
+    if has_fail_overs && is_undisturbed && !facts.is_leader_exempt {
         let missing = fail_over::missing(test, record, coverage, facts.leaders.as_ref(), facts.are_scheduled);
         gaps.extend(missing.map(|missing| Gap::remark(GapKind::Faults, missing.sentence, missing.is_decisive)));
     }
@@ -137,15 +138,48 @@ pub(crate) fn of_spared_roles(cluster: &Cluster, faults: &[Fault]) -> Option<Gap
     }
     let mut roles = Vec::new();
     for node in cluster.nodes().iter().filter(|node| !cluster.has_completed(node)) {
-        let has_hit = |name: &String| faults.iter().any(|fault| fault.nemesis == *name && fault.nodes.contains(node));
+        let has_hit = |family: &Family| {
+            family.kinds.iter().all(|kind| kind.spares(cluster.role_spec(node)))
+                || faults.iter().any(|fault| fault.nemesis == family.name && fault.nodes.contains(node))
+        };
         let role = test.role_name(node);
-        if test.aims_at(Some(role)) && !test.nemesis.iter().all(has_hit) && !roles.contains(&role) {
+        if test.aims_at(Some(role)) && !Family::all_of(test).all(has_hit) && !roles.contains(&role) {
             roles.push(role);
         }
     }
     let roles = Vec::from_iter(roles.into_iter().map(crate::words::role_name));
     let sentence = format!("within --time-limit, not every nemesis hit these roles: {}", roles.join(", "));
     (!roles.is_empty()).then(|| Gap::remark(GapKind::Faults, sentence, false))
+}
+
+/// Names the exempt roles, and the actions that the role of the test or an exemption has kept from running.
+pub(crate) fn of_exemptions(cluster: &Cluster) -> Vec<Gap> {
+    let (system, test) = (cluster.system(), cluster.test());
+    let mut gaps = Vec::new();
+    for node in cluster.nodes() {
+        let faults = cluster.role_spec(node).exempt.clone();
+        if !faults.is_empty() && (test.is_cued() || !test.nemesis.is_empty()) {
+            gaps.push(Gap::skipped(Topic::Exempt { role: test.role_name(node).to_owned(), faults }, ""));
+        }
+    }
+    gaps.dedup();
+    if Family::all_of(test).any(|family| family.needs(Need::Actions)) {
+        let possible = nemesis::possible_actions(system, test);
+        for Action { name, .. } in &system.spec().actions {
+            if possible.iter().all(|action| action.name != *name) {
+                let sentence = format!("the action {name} was left out, because no fault may hit its role");
+                gaps.push(Gap::remark(GapKind::Faults, sentence, false));
+            }
+        }
+    }
+    gaps
+}
+
+/// Returns whether the first role is exempt from each nemesis of the test that could replace its leader.
+pub(crate) fn is_leader_exempt(cluster: &Cluster) -> bool {
+    let first = &cluster.system().spec().first_role;
+    let mut kinds = Family::all_of(cluster.test()).flat_map(|family| family.kinds);
+    !first.exempt.is_empty() && kinds.all(|kind| !kind.traits.fails_over || kind.spares(first))
 }
 
 /// Names the roles that have data which their power failures could not lose.

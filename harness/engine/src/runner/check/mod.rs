@@ -88,6 +88,7 @@ impl TestRun<'_> {
         troubles.extend(self.actors.troubles());
         progress.gaps.extend(self.actors.gaps());
         progress.gaps.extend(gaps::of_images(self.cluster));
+        progress.gaps.extend(gaps::of_exemptions(self.cluster));
         progress.gaps.extend(self.cluster.hook_failures());
         progress.gaps.extend(gaps::of_spared_data(self.cluster, &progress.faults));
         progress.gaps.extend(gaps::of_spared_roles(self.cluster, &progress.faults));
@@ -108,6 +109,7 @@ impl TestRun<'_> {
             conditional_functions: self.workload.conditional_functions(),
             profile: profile.clone(),
             are_scheduled: self.test.is_cued() || plan != nemesis::plan_for(&**self.system, self.test),
+            is_leader_exempt: gaps::is_leader_exempt(self.cluster),
             are_named: nemesis::are_named(self.test, &**self.system),
             leaders: (profile.names_leader || !leaders.0.is_empty()).then_some(leaders),
             node_ends,

@@ -2,7 +2,7 @@
 
 use super::{Chance, Draw, Place, Timeline};
 use crate::{
-    nemesis::{ACTION, Aim, EPISODE, Need, PlannedFault},
+    nemesis::{ACTION, Aim, EPISODE, Need, PlannedFault, possible_actions},
     system::Action,
 };
 use rand::RngExt;
@@ -19,7 +19,8 @@ impl Draw<'_> {
         }
         let system = self.space.system.spec();
         let is_costly = |action: &Action| system.costly_actions.contains(&action.name.as_str());
-        system.actions.iter().filter(|action| is_costly(action) == are_costly).cloned().collect()
+        let actions = possible_actions(&*self.space.system, &self.space.usual);
+        actions.into_iter().filter(|action| is_costly(action) == are_costly).collect()
     }
 
     /// Draws the actions that run throughout a trial.

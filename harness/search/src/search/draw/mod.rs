@@ -21,7 +21,7 @@ use super::{
     space::LENGTH_MIN,
 };
 use crate::{
-    nemesis::{self, AtCall, FaultKind, Need, Purpose},
+    nemesis::{self, AtCall, Family, FaultKind, Need, Purpose},
     seed,
     test::RunSpec,
 };
@@ -174,7 +174,9 @@ impl<'a> Draw<'a> {
             settings.nemeses.extend(kind.map(|kind| kind.family().name.to_owned()));
         }
         if self.space.usual.process.is_some() && !self.kinds.is_empty() {
-            settings.nemeses.extend(nemesis::aiming_at_processes().next().map(|family| family.name.to_owned()));
+            let is_possible = |family: &&Family| self.space.kinds.iter().any(|kind| family.kinds.contains(kind));
+            let family = nemesis::aiming_at_processes().find(is_possible).or(nemesis::aiming_at_processes().next());
+            settings.nemeses.extend(family.map(|family| family.name.to_owned()));
         }
         let interval = between(&mut self.rng, self.profile.fail_over.0, 8 * self.profile.fail_over.0);
         settings.nemesis_interval = Some(interval);

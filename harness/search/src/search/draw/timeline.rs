@@ -6,7 +6,9 @@ use super::{
 };
 use crate::{
     history::{Link, Processes},
-    nemesis::{Aim, Aims, Domain, EPISODE, FaultKind, Need, PlannedFault, Purpose, Round, Target, Value, Variation},
+    nemesis::{
+        Aim, Aims, Domain, EPISODE, Exemptions, FaultKind, Need, PlannedFault, Purpose, Round, Target, Value, Variation,
+    },
     search::{Trial, space::LENGTH_MIN},
     seed,
     shrink::cut::beginning_before,
@@ -44,6 +46,7 @@ pub struct Timeline {
     /// In the present episode, the first one stands for the leader.
     pub nodes: Vec<String>,
     pub dependencies: Vec<String>,
+    pub exemptions: Exemptions,
     /// The share of its operations that a burst keeps.
     pub load: f64,
     /// The group of the last fault that was drawn, and that of the main fault of the episode.
@@ -90,6 +93,7 @@ impl Draw<'_> {
             has_trace: space.profile.has_trace,
             nodes,
             dependencies,
+            exemptions: Exemptions::of(&*space.system, test),
             load: self.effort.load,
             last_group: Group::Leader,
             main_group: Group::Leader,
@@ -181,6 +185,11 @@ impl Timeline {
         let group = *step.groups.choose(&mut self.rng)?;
         self.last_group = group;
         let mut nodes = self.nodes_of(group);
+        let needs_member = matches!(kind.needs, Need::Members | Need::Transfer);
+        if !needs_member && !nodes.is_empty() && nodes.iter().all(|node| self.exemptions.covers(node, kind)) {
+            let others = self.exemptions.open_to(kind, self.trial.test.node_names());
+            nodes = others.choose(&mut self.rng).cloned().into_iter().collect();
+        }
         let is_partial = match step.purpose {
             Purpose::Cut => false,
             Purpose::PartialCut => true,
@@ -252,7 +261,7 @@ impl Timeline {
         if let Some(((name, _), value)) = kind.traits.varies.zip(value) {
             fault.parameters.set(name, value);
         }
-        match place {
+        match self.without_exempt(kind, place)? {
             Place::Links(links) if links.is_empty() => return None,
             Place::Nodes(nodes) if kind.is_invasive() && nodes.iter().any(|it| self.dependencies.contains(it)) => {
                 return None;
@@ -263,6 +272,21 @@ impl Timeline {
         }
         // A small cluster may lack the nodes, or be unable to spare their data.
         fault.checked(&self.trial.test).ok().map(|fault| self.in_episode(fault))
+    }
+
+    /// Returns `None` if all nodes of the place are exempt.
+    fn without_exempt(&self, kind: &FaultKind, mut place: Place) -> Option<Place> {
+        match &mut place {
+            Place::Nodes(nodes) if !nodes.is_empty() => {
+                nodes.retain(|node| !self.exemptions.covers(node, kind));
+                if nodes.is_empty() {
+                    return None;
+                }
+            }
+            Place::Links(links) => links.retain(|link| !self.exemptions.covers_link(link, kind)),
+            Place::Nodes(_) | Place::Chosen(_) => {}
+        }
+        Some(place)
     }
 
     fn in_episode(&self, mut fault: PlannedFault) -> PlannedFault {

@@ -85,11 +85,12 @@ impl Outages {
         let roles = BTreeSet::from_iter(space.usual.node_names().iter().map(|node| space.usual.role_name(node)));
         let mut subjects = Vec::new();
         for role in roles.into_iter().filter(|role| space.usual.aims_at(Some(role))) {
-            let is_dependency = space.system.spec().role(Some(role)).is_dependency;
+            let spec = space.system.spec().role(Some(role));
+            let is_dependency = spec.is_dependency;
             // A finding under a fault of one role says nothing about that fault of another one.
             let kinds = if self.is_repeating { &draw.kinds } else { &space.kinds }
                 .iter()
-                .filter(|kind| Purpose::Removal.weight(kind) > 0.0 && !kind.is_invasive());
+                .filter(|kind| Purpose::Removal.weight(kind) > 0.0 && !kind.is_invasive() && !kind.spares(spec));
             subjects.extend(kinds.map(|kind| Subject { role, is_dependency, kind }));
         }
         subjects.shuffle(&mut draw.rng);

@@ -36,6 +36,9 @@ pub(in crate::search) enum Gap {
     ChosenSources {
         sources: Vec<String>,
     },
+    LeftOutByAim {
+        faults: Vec<String>,
+    },
     Skipped {
         topic: Topic,
     },
@@ -72,6 +75,9 @@ impl fmt::Display for Gap {
             Gap::OtherSettings => "the settings may have differed from those of the resumed search",
             Gap::ChosenSources { sources } => {
                 &format!("--sources was given, and only these had a trial: {}", sources.join(", "))
+            }
+            Gap::LeftOutByAim { faults } => {
+                &format!("`role` or `process` left out these kinds of faults: {}", faults.join(", "))
             }
             Gap::Skipped { topic } => &topic.to_string(),
             Gap::Unknown(_) => "something was not checked",

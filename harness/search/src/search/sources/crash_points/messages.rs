@@ -161,8 +161,14 @@ fn allows(space: &Space, MessageKind { from, to, .. }: &MessageKind, way: Way) -
         Link::CLIENTS => usual.role.is_none() && space.profile.conventions.has_client_programs,
         role => usual.aims_at(Some(role)) && !space.system.spec().role(Some(role)).is_dependency,
     };
+    let is_exempt = |end: &String| {
+        let role = space.system.spec().role(Some(end));
+        end != Link::CLIENTS && kind_of(&space.kinds, way, 0).is_some_and(|kind| kind.spares(role))
+    };
     space.can_aim_at_roles()
+        && !is_exempt(from)
         && match way {
+            Way::Hold | Way::Break if to.as_ref().is_some_and(is_exempt) => false,
             Way::Hold | Way::Break => is_tested(from) || to.as_ref().is_some_and(is_tested),
             _ => is_tested(from) && from != Link::CLIENTS,
         }

@@ -13,7 +13,7 @@ pub(super) use messages::Messages;
 use super::{Ended, Source, crash_states};
 use crate::{
     history::Effect,
-    nemesis::is_turn_of_short_write,
+    nemesis::{Exemptions, is_turn_of_short_write},
     points::{Passing, Point},
     search::{
         State, Trial,
@@ -96,7 +96,12 @@ impl Source for CrashPoints {
             if space.is_about_start(test) { first_start::passings(ended) } else { recording.passings.clone() };
         let rng = &mut seed::rng(ended.trial.seed(), "points");
         let mut is_complete = !recording.lacks_passings;
+        let exemptions = Exemptions::of(&*space.system, test);
+        let at_calls = || space.kinds.iter().filter(|kind| kind.traits.at_call.is_some());
         for passing in passings.into_iter().filter(|passing| ended.is_new(passing.time)) {
+            if at_calls().count() > 0 && at_calls().all(|kind| exemptions.covers(&passing.node, kind)) {
+                continue;
+            }
             let key = table.add(&test.variant, &Point::File(passing.point.clone()), ended.now_s);
             is_complete &= key.is_some();
             if let Some(((_, point), trial)) = key.zip(ended.in_corpus) {
