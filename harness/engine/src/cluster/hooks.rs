@@ -139,15 +139,11 @@ impl Cluster {
     }
 
     /// Runs the `pre_stop` of a node. It repeats a command only if a fault other than the stop may have made it fail, and for
-    /// at most the time of a start.
-    ///
-    /// # Errors
-    /// The failure after which the other commands were left out. The caller stops the node all the same.
-    #[doc(hidden)]
-    pub async fn run_pre_stop(&self, node: &str) -> Result<(), String> {
+    /// at most the time of a start. After a failure, the remaining commands are left out.
+    pub(crate) async fn run_pre_stop(&self, node: &str) {
         lock(&self.hooks.starting).remove(node);
         if self.state(node) == ProcessState::Dead || !self.has_hook(node, Hook::PreStop) {
-            return Ok(());
+            return;
         }
         lock(&self.hooks.stopping).insert(node.to_owned());
         let (start, pid, mut sequence) = (self.now(), self.pid(node), self.sequence(Hook::PreStop));
@@ -156,24 +152,23 @@ impl Cluster {
             let is_disturbed = *self.activity.faults.borrow() > 1 || self.activity.last_heal() > Some(calm_since);
             let has_time = self.now() - start < self.start_limit();
             match self.advance(node, &mut sequence) {
-                Progress::Complete => break,
+                Progress::Complete => return,
                 Progress::Failed if is_disturbed && has_time => calm_since = self.now(),
-                Progress::Failed => return Err(sequence.error.unwrap_or_default()),
+                Progress::Failed => return,
                 Progress::UnderWay if !has_time && sequence.attempt.is_none() => {
-                    return Err(sequence.error.unwrap_or_else(|| "the node is paused".to_owned()));
+                    return self.note_failure(node, Hook::PreStop, "other faults have kept it from running");
                 }
                 Progress::UnderWay => {}
             }
             self.sleep(self.poll_pause(start)).await;
         }
-        Ok(())
     }
 
     /// Runs the `pre_stop` of all nodes that run, before the cluster is stopped.
     #[doc(hidden)]
     pub async fn run_all_pre_stops(&self) {
         let running = self.nodes().iter().filter(|node| self.state(node) == ProcessState::Running);
-        let _become_remarks = join_all(running.map(|node| self.run_pre_stop(node))).await;
+        join_all(running.map(|node| self.run_pre_stop(node))).await;
     }
 
     pub(super) fn has_begun_pre_stop(&self, node: &str) -> bool {
@@ -240,10 +235,14 @@ impl Cluster {
     }
 
     fn fail(&self, node: &str, sequence: &mut Sequence, error: String) -> Progress {
-        let key = (self.test.role_name(node).to_owned(), sequence.hook);
-        lock(&self.hooks.failures).entry(key).or_insert_with(|| format!(" on {node}: {error}"));
+        self.note_failure(node, sequence.hook, &error);
         (sequence.attempt, sequence.due, sequence.error) = (None, self.now() + RETRY_PAUSE, Some(error));
         Progress::Failed
+    }
+
+    fn note_failure(&self, node: &str, hook: Hook, error: &str) {
+        let key = (self.test.role_name(node).to_owned(), hook);
+        lock(&self.hooks.failures).entry(key).or_insert_with(|| format!(" on {node}: {error}"));
     }
 
     fn begin_attempt(&self, node: &str, mut command: Command) -> io::Result<Attempt> {

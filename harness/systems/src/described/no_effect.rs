@@ -22,6 +22,11 @@ impl Description {
                 add(&["node", key], "the placeholder `{peers}`");
             }
         }
+        for (role, node) in self.nodes() {
+            if node.image.is_none() && node.health_schedule.is_some() && !node.ready.asks_node() {
+                add(&[&self.table_of(role)[..], &["health_schedule"]].concat(), "a `ready` that asks the node");
+            }
+        }
         if !self.logs.allowed.is_empty() && self.logs.violations.is_empty() && self.logs.crashes == Crashes::Allow {
             add(&["logs", "allowed"], "`violations`, because all crashes are allowed");
         }

@@ -78,7 +78,7 @@ pub(super) async fn shut_down(
     let role = cluster.role_spec(node);
     let (signal, grace) = (role.stop_signal.unwrap_or(Signal::SIGTERM), role.stop_grace.unwrap_or(grace));
     let (start, pid) = (cluster.now(), cluster.pid(node));
-    let _becomes_remark = cluster.run_pre_stop(node).await;
+    cluster.run_pre_stop(node).await;
     let mut ended = match process.unwrap_or(role.stop_process) {
         StopProcess::All => cluster.end_by(node, signal, grace).await,
         StopProcess::Main => cluster.end_main_by(node, signal, grace).await,
