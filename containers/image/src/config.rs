@@ -1,6 +1,6 @@
 //! The configuration of an image: its JSON, with Docker's additions, and the settings that follow from it.
 
-use crate::{Digest, Problem, paths, platform::Platform};
+use crate::{Digest, Problem, json, paths, platform::Platform};
 use nix::sys::signal::Signal;
 use serde::{Deserialize, Serialize, de::IgnoredAny};
 use std::{
@@ -52,29 +52,31 @@ struct RootFs {
     diff_ids: Option<Vec<Digest>>,
 }
 
-/// Go writes `null` for empty lists and maps.
 #[derive(Default, Deserialize)]
-#[serde(rename_all = "PascalCase")]
 struct Settings {
     entrypoint: Option<Vec<String>>,
     cmd: Option<Vec<String>>,
     env: Option<Vec<String>>,
     user: Option<String>,
+    #[serde(rename = "workingdir")]
     working_dir: Option<String>,
     volumes: Option<BTreeMap<String, IgnoredAny>>,
+    #[serde(rename = "exposedports")]
     exposed_ports: Option<BTreeMap<String, IgnoredAny>>,
     healthcheck: Option<HealthCheck>,
     shell: Option<Vec<String>>,
+    #[serde(rename = "stopsignal")]
     stop_signal: Option<String>,
 }
 
 /// Times are in nanoseconds, and 0 stands for the default.
 #[derive(Default, Deserialize)]
-#[serde(default, rename_all = "PascalCase")]
+#[serde(default)]
 struct HealthCheck {
     test: Option<Vec<String>>,
     interval: u64,
     timeout: u64,
+    #[serde(rename = "startperiod")]
     start_period: u64,
     start_interval: u64,
     retries: u64,
@@ -82,7 +84,7 @@ struct HealthCheck {
 
 impl Document {
     pub fn parse(json: &[u8]) -> Result<Document, Problem> {
-        serde_json::from_slice(json).map_err(|error| Problem::Damaged(format!("its configuration: {error}")))
+        json::parse(json).map_err(|error| Problem::Damaged(format!("its configuration: {error}")))
     }
 
     /// The digests of the layers without compression.

@@ -3,6 +3,7 @@
 use crate::{
     Digest, Limit, Problem,
     config::Document,
+    json,
     label::{Label, Wanted, names},
     limit::read_document,
     platform::Platform,
@@ -32,9 +33,9 @@ pub struct Blob {
 }
 
 #[derive(Deserialize)]
-#[serde(rename_all = "PascalCase")]
 struct DockerManifest {
     config: String,
+    #[serde(rename = "repotags")]
     repo_tags: Option<Vec<String>>,
     layers: Option<Vec<String>>,
 }
@@ -48,9 +49,8 @@ struct OciDocument {
 }
 
 #[derive(Deserialize)]
-#[serde(rename_all = "camelCase")]
 struct Descriptor {
-    #[serde(default)]
+    #[serde(default, rename = "mediatype")]
     media_type: String,
     digest: Digest,
     size: u64,
@@ -95,7 +95,7 @@ impl Listed {
 }
 
 fn parse<T: DeserializeOwned>(json: &[u8], name: &str) -> Result<T, Problem> {
-    serde_json::from_slice(json).map_err(|error| Problem::Damaged(format!("{name}: {error}")))
+    json::parse(json).map_err(|error| Problem::Damaged(format!("{name}: {error}")))
 }
 
 /// Docker's new archives have both indexes. Its own may lack platforms, and the other one may lack images.

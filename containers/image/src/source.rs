@@ -99,8 +99,8 @@ impl Source {
 impl Members {
     fn add(&mut self, entry: &Entry<impl Read>, offset: u64) -> Result<(), Problem> {
         Limit::Members.add(&mut self.count, 1)?;
-        let path = paths::normalise(&entry.path().map_err(Problem::in_stream)?);
-        let target = entry.link_name().map_err(Problem::in_stream)?.unwrap_or_default();
+        let path = paths::normalise(&entry.path());
+        let target = entry.link_target();
         let member = match entry.header().entry_type() {
             _ if path.as_os_str().len() + target.as_os_str().len() > LONGEST_PATH => return Ok(()),
             EntryType::Regular => Member::File { offset, size: entry.size() },

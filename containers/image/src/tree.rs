@@ -77,7 +77,7 @@ impl Tree {
         if entry.header().entry_type().is_pax_global_extensions() {
             return Ok(());
         }
-        let name = paths::normalise(&entry.path().map_err(Problem::in_stream)?);
+        let name = paths::normalise(&entry.path());
         let (Some(parent), Some(file_name)) = (name.parent(), name.file_name()) else {
             // As in Docker, a layer cannot change the type or the mode of the root.
             self.folder_times.insert(key(&self.root), modified(entry)?);
@@ -111,7 +111,7 @@ impl Tree {
         let failed = Problem::writing(path);
         let time = modified(entry)?;
         let mode = entry.header().mode().map_err(Problem::in_stream)? & WITHOUT_SET_ID;
-        let target = entry.link_name().map_err(Problem::in_stream)?.unwrap_or_default().into_owned();
+        let target = entry.link_target();
         let kind = entry.header().entry_type();
         self.create_parents(path)?;
         self.in_layer.insert(key(path));
@@ -119,7 +119,7 @@ impl Tree {
             return self.link(path, &paths::normalise(&target));
         }
         // The oldest format marks a folder only with a slash.
-        if kind.is_dir() || (kind.is_file() && entry.path_bytes().ends_with(b"/")) {
+        if kind.is_dir() || (kind.is_file() && entry.path().as_os_str().as_bytes().ends_with(b"/")) {
             if !is_folder(path) {
                 paths::remove(path).map_err(&failed)?;
                 fs::create_dir(path).map_err(&failed)?;
@@ -210,17 +210,12 @@ impl Tree {
 }
 
 /// Also refuses the extended headers that change the content, which `tar` would ignore.
-fn modified(entry: &mut Entry<impl Read>) -> Result<TimeSpec, Problem> {
-    let mut time = TimeSpec::new(entry.header().mtime().unwrap_or(0).cast_signed(), 0);
-    for extension in entry.pax_extensions().map_err(Problem::in_stream)?.into_iter().flatten().flatten() {
-        if extension.key_bytes().starts_with(b"GNU.sparse.") {
-            return Err(Problem::Unsupported("sparse files in the format pax"));
-        }
-        if extension.key_bytes() == b"mtime" {
-            time = extension.value().ok().and_then(parse_time).unwrap_or(time);
-        }
+fn modified(entry: &Entry<impl Read>) -> Result<TimeSpec, Problem> {
+    if entry.records.keys().any(|key| key.starts_with(b"GNU.sparse.")) {
+        return Err(Problem::Unsupported("sparse files in the format pax"));
     }
-    Ok(time)
+    let exact = entry.records.get(b"mtime".as_slice()).and_then(|text| parse_time(str::from_utf8(text).ok()?));
+    Ok(exact.unwrap_or_else(|| TimeSpec::new(entry.header().mtime().unwrap_or(0).cast_signed(), 0)))
 }
 
 fn parse_time(text: &str) -> Option<TimeSpec> {

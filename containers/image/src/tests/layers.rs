@@ -127,3 +127,49 @@ proptest! {
         prop_assert_eq!(state(), before);
     }
 }
+
+/// Returns the entries, each after a header with its records.
+fn with_records(entries: &[(&[(&str, &[u8])], Item)]) -> Vec<u8> {
+    let mut layer = Vec::new();
+    for (records, item) in entries {
+        let mut extension = tar::Builder::new(Vec::new());
+        extension.append_pax_extensions(records.iter().copied()).unwrap();
+        layer.extend(extension.get_ref());
+        layer.extend(tar(&[("short", *item)]).strip_suffix(&[0; 1024]).unwrap());
+    }
+    layer
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 32, ..seeded() })]
+
+    #[test]
+    fn no_attribute_changes_a_name(value in "(\n|=|\0|14 path=other\n| |9){0,6}") {
+        let attribute = ("SCHILY.xattr.user.mark", value.as_bytes());
+        let layer = with_records(&[
+            (&[attribute, ("path", b"two\nlines"), ("mtime", b"7")], Text("content")),
+            (&[attribute, ("linkpath", b"two\nlines"), ("path", b"mark")], Symlink("cut")),
+        ]);
+        let fixture = Fixture::new();
+        let image = fixture.unpack(&[&layer]).unwrap();
+        prop_assert_eq!(fs::read_to_string(image.root.join("mark")).unwrap(), "content");
+        prop_assert_eq!(image.root.join("mark").metadata().unwrap().mtime(), 7);
+
+        // The archive around the layers is read by seeking.
+        let config = document(&[&layer]).to_string();
+        let manifest = json!([{ "Config": "config", "Layers": ["layer"] }]).to_string();
+        fixture.write("a.tar", [with_records(&[
+            (&[attribute, ("path", b"config")], Text(&config)),
+            (&[attribute, ("path", b"layer")], Bytes(&layer)),
+        ]), tar(&[("manifest.json", Text(&manifest))])].concat());
+        prop_assert_eq!(mark(fixture.load("a.tar")), "content");
+    }
+
+    #[test]
+    fn any_extension_is_read_or_refused(content in "([0-9]{1,2}| |=|\n|a){0,12}") {
+        let mut blocks = header("pax", EntryType::XHeader, content.len() as u64).as_bytes().to_vec();
+        blocks.extend(content.bytes());
+        blocks.resize(1024, 0);
+        prop_assert!(crate::pax::records(&blocks).is_err() || content.is_empty() || content.ends_with('\n'));
+    }
+}

@@ -72,3 +72,29 @@ fn accounts_come_from_the_files_of_the_image() {
     assert!(matches!(image.account(Some("absent"), &[]), Err(Error::UnknownUser(_))));
     assert!(matches!(image.account(Some("app:wheel"), &[]), Err(Error::UnknownGroup(_))));
 }
+
+#[test]
+fn the_case_of_keys_matters_only_for_paths() {
+    let usual = json!({
+        "Env": ["A=b"], "WorkingDir": "/App", "Volumes": { "/Data": null }, "ExposedPorts": { "80": {} },
+        "Healthcheck": { "Test": ["CMD", "a"], "StartPeriod": 5_000_000 }, "StopSignal": "3",
+    });
+    let odd = json!({
+        "ENV": ["A=b"], "workingdir": "/App", "volumes": { "/Data": {} }, "exposedPorts": { "80": {} },
+        "HealthCheck": { "test": ["CMD", "a"], "startPeriod": 5_000_000, "Retries": null }, "stopSignal": "3",
+    });
+    assert_eq!(config(odd), config(usual.clone()));
+    assert_eq!(config(usual).volumes, [Path::new("/Data")]);
+
+    let layer = marked("found");
+    let ids = json!([Digest::of(&layer)]);
+    let document = format!(r#"{{"RootFS": {{"Diff_IDs": {ids}}}, "Config": {{"user": "first", "User": "last"}}}}"#);
+    let manifest = json!([{ "config": "config", "repoTags": ["app:1"], "LAYERS": ["layer"] }]).to_string();
+    let fixture = Fixture::new();
+    fixture.write(
+        "a.tar",
+        tar(&[("layer", Bytes(&layer)), ("config", Text(&document)), ("manifest.json", Text(&manifest))]),
+    );
+    assert_eq!(fixture.load("a.tar:app:1").unwrap().config.user.unwrap(), "last");
+    assert_eq!(mark(fixture.load("a.tar")), "found");
+}
