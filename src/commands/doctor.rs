@@ -79,6 +79,9 @@ fn system(
     for sentence in whitewater_plan::conclusions::of(&test, &*system) {
         print(&format!("note     {sentence}"));
     }
+    for sentence in whitewater_plan::no_effect::sentences(&options, &[&test]) {
+        print(&format!("warning  {sentence}"));
+    }
     if !deterministic {
         enter_network(test.network)?;
     }

@@ -18,10 +18,15 @@ use whitewater_systems::described::Description;
 ///
 /// The settings in a schedule or in the system's file get none: they serve many commands.
 pub fn warn(given: &Options, tests: &[&RunSpec]) {
-    let keys = tests.first().and_then(|test| test.system_file.as_ref()).map(of_keys).unwrap_or_default();
-    for sentence in of_settings(given, tests).into_iter().chain(keys) {
+    for sentence in sentences(given, tests) {
         eprintln!("warning: {sentence}");
     }
+}
+
+/// Returns the warnings that [`warn`] prints.
+pub fn sentences(given: &Options, tests: &[&RunSpec]) -> Vec<String> {
+    let keys = tests.first().and_then(|test| test.system_file.as_ref()).map(of_keys).unwrap_or_default();
+    [of_settings(given, tests), keys].concat()
 }
 
 /// As [`warn`], for a command that repeats a run, and can change only this setting.

@@ -45,6 +45,7 @@ pub fn run(options: &UpOptions) -> Result<Exit, Failure> {
     if let Some(missing) = missing(system.spec().programs, &test) {
         return Err(Failure::bad_input(missing));
     }
+    whitewater_plan::no_effect::warn(&Options::new(TestOptions::default()), &[&test]);
     let has_sandbox = test.network == NetworkKind::Sandbox;
     // Sockets stay in the network in which they were opened. These lead into the sandbox from outside.
     let ports = test.node_names().into_iter().filter(|_| has_sandbox).map(|_| TcpListener::bind("127.0.0.1:0"));
