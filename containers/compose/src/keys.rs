@@ -107,11 +107,7 @@ const VOLUME: Keys = &[
     (&["tmpfs"], Warned("a tmpfs has no options")),
 ];
 
-const VOLUME_OPTIONS: Keys = &[
-    (&["subpath"], Translated),
-    (&["labels"], FOR_TOOLS),
-    (&["nocopy"], Warned("a volume starts with the files that the image has there")),
-];
+const VOLUME_OPTIONS: Keys = &[(&["subpath", "nocopy"], Translated), (&["labels"], FOR_TOOLS)];
 
 const FILE: Keys =
     &[(&["source", "target"], Translated), (&["uid", "gid", "mode"], Warned("a mount sets no owner or mode"))];

@@ -126,6 +126,7 @@ pub struct Mount {
 pub struct MountOptions {
     pub create_host_path: Option<Flag>,
     pub subpath: Option<String>,
+    pub nocopy: Option<Flag>,
 }
 
 #[derive(Deserialize)]

@@ -74,7 +74,7 @@ impl Stack {
             return;
         }
         let image = match service["image"].as_str() {
-            None | Some("") => format!("{}-{name}", self.project.name).to_lowercase(),
+            None | Some("") => format!("{}{}{name}", self.project.name, self.project.separator).to_lowercase(),
             Some(image) => image.to_owned(),
         };
         service["image"] = image.as_str().into();

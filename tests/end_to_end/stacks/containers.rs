@@ -297,3 +297,65 @@ fn hooks_have_their_own_settings_and_the_check_of_an_image_keeps_its_interval() 
     stack.test("--commands commands --nemesis none --time-limit 1s", 0);
     assert!(stack.read("project/runs/latest/nodes/n1/hooks").starts_with("0 /etc first\n"));
 }
+
+const NAMED_LIKE_NODES: &str = r#"
+x-service: &service
+  image: app
+  healthcheck: { test: "wget -qO- 127.0.0.1/role" }
+services:
+  asker:
+    <<: *service
+    command: [asker, n1, n2, N3, n4]
+    depends_on: { b: &healthy { condition: service_healthy }, c: *healthy, d: *healthy, n1: *healthy }
+  b: { <<: *service, command: [b], hostname: n4 }
+  c: { <<: *service, command: [c], container_name: N2 }
+  d: { <<: *service, command: [d, n4], networks: { default: { aliases: [n3] } }, depends_on: { b: *healthy } }
+  n1: { <<: *service, command: [n1] }
+x-whitewater: { node: { role: asker } }
+"#;
+
+#[test]
+#[ignore = "needs BusyBox and a sandbox"]
+fn a_name_of_a_service_comes_before_that_of_a_node() {
+    let stack = with_idle_driver(NAMED_LIKE_NODES);
+    let script = "#!/bin/sh\necho $1 >/role\nshift\nfor name; do wget -qO- $name/role; done\nhostname\nexec httpd -f\n";
+    stack.write("files/bin/ask", script);
+    stack.write("project/commands/serial_driver_idle", "#!/bin/sh\n[ $(busybox wget -qO- n1/role) = n1 ]\n");
+    stack.build("app", &Config { entrypoint: words("ask"), ..Config::default() });
+    for mode in MODES {
+        stack.test(&format!("--commands commands --nemesis none --time-limit 1s {mode}"), 0);
+        assert_eq!(["n1", "n4"].map(|node| stack.output_of(node)), ["n1\nc\nd\nb\nasker\n", "b\nd\n"], "{mode}");
+    }
+    let said = stack.run("doctor --system compose.yaml --commands commands --deterministic", 0);
+    assert!(said.contains("warning") && said.contains("n1 is the first node"), "{said}");
+}
+
+const HIDES_FILES: &str = r#"
+services:
+  app:
+    image: app
+    command: [sh, -c, "echo $${A-unset} $$B $$(find /m -type f | sort); exec httpd -f"]
+    environment: [A]
+    working_dir: /m/missing/new
+    volumes: ["./missing:/m/missing", "./both:/m/both", "plain:/m/plain:nocopy", "./code:/m/code", /m/code/modules]
+  other: { image: app, command: httpd -f, volumes: ["./both:/m/both"] }
+volumes: { plain: {} }
+x-whitewater: { node: { role: app } }
+"#;
+
+#[test]
+#[ignore = "needs BusyBox and a sandbox"]
+fn only_a_volume_begins_with_the_files_of_the_image() {
+    let stack = with_idle_driver(HIDES_FILES);
+    for folder in ["missing", "both", "plain", "code", "code/modules"] {
+        stack.write(&format!("files/m/{folder}/built"), "");
+    }
+    stack.write("project/code/own", "");
+    stack.write("project/code/modules/own", "");
+    let environment = ["A", "B"].map(|name| (name.to_owned(), "image".to_owned())).into();
+    stack.build("app", &Config { environment, ..Config::default() });
+    for mode in MODES {
+        stack.test(&format!("--commands commands --nemesis none --time-limit 1s {mode}"), 0);
+        assert_eq!(stack.output_of("n1"), "unset image /m/code/modules/built /m/code/own\n", "{mode}");
+    }
+}

@@ -7,6 +7,7 @@ use super::{
     items,
     long_form::{self, Paths, clean, expand},
     merge::{merge, remove},
+    settings::default_env_file,
     text,
     yaml::{self, Document},
 };
@@ -20,7 +21,7 @@ const DEPTH_MAX: usize = 32;
 /// Relative paths start at `root`, the folder of the main file.
 pub struct Loader<'a> {
     root: &'a Path,
-    report: &'a mut Report,
+    pub report: &'a mut Report,
     depth: usize,
     pub usage: Usage,
 }
@@ -57,11 +58,8 @@ impl<'a> Loader<'a> {
         Loader { root, report, depth: 0, usage: Usage::default() }
     }
 
-    /// Completes `outer` by env files, or else by the `.env` of the folder.
-    pub fn variables(&mut self, folder: &Path, mut files: Vec<PathBuf>, outer: &Variables) -> Result<Variables, Error> {
-        if files.is_empty() && self.root.join(folder).join(".env").is_file() {
-            files.push(clean(&folder.join(".env")));
-        }
+    /// Completes `outer` by env files.
+    pub fn variables(&mut self, files: &[PathBuf], outer: &Variables) -> Result<Variables, Error> {
         let mut variables = Variables::new();
         for file in files {
             dotenv::read(&self.root.join(file), Format::Compose, outer, &mut variables, &mut self.usage)?;
@@ -135,7 +133,10 @@ impl<'a> Loader<'a> {
         for entry in items(document.value["include"].take()) {
             let mut included = self.include(&expand(entry, "path"), context)?;
             for section in SECTIONS {
-                merge(&mut all[section], included[section].take(), &[section]);
+                self.report_conflicts(section, &all[section], &included[section]);
+                // As in Compose, an earlier file overrides a later one.
+                merge(&mut included[section], all[section].take(), &[section]);
+                all[section] = included[section].take();
             }
             if included.get(EXTENSION).is_some() {
                 self.report
@@ -147,11 +148,26 @@ impl<'a> Loader<'a> {
         Ok(())
     }
 
+    fn report_conflicts(&mut self, section: &str, earlier: &Value, later: &Value) {
+        for (name, definition) in later.as_object().into_iter().flatten() {
+            if earlier.get(name).is_some_and(|other| other != definition) {
+                let text = format!(
+                    "several included files define `{section}.{name}`; they are merged, and the first one wins"
+                );
+                self.report.warn(None, text);
+            }
+        }
+    }
+
     fn include(&mut self, entry: &Value, context: Context<'_>) -> Result<Value, Error> {
         let files = self.local_paths(&entry["path"], context)?;
         let first = files.first().ok_or_else(|| self.invalid(context, "an entry of `include` has no `path`"))?;
         let folder = self.local_paths(&entry["project_directory"], context)?.pop().unwrap_or(clean(&first.join("..")));
-        let variables = self.variables(&folder, self.local_paths(&entry["env_file"], context)?, context.variables)?;
+        let mut env_files = self.local_paths(&entry["env_file"], context)?;
+        if env_files.is_empty() {
+            env_files.extend(default_env_file(&clean(&self.root.join(&folder))));
+        }
+        let variables = self.variables(&env_files, context.variables)?;
         self.nested(context, "`include`", |loader| loader.load(&files, &folder, &variables))
     }
 

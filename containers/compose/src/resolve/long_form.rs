@@ -3,10 +3,16 @@
 //! Afterwards each scalar is a string, each path starts at the folder of the main file, and mounts are mappings by
 //! target. A value of a wrong type stays, and is refused when the model is read.
 
-use super::items;
+use super::{
+    items,
+    merge::{ITEM_KEY, extend},
+};
 use crate::Mapping;
 use serde_json::{Value, json};
-use std::path::{Component, Path, PathBuf};
+use std::{
+    collections::BTreeMap,
+    path::{Component, Path, PathBuf},
+};
 
 pub struct Paths<'a> {
     /// The absolute folder of the main file.
@@ -81,14 +87,18 @@ fn stringify(value: &mut Value) {
 fn service_field(key: &str, value: Value, paths: &Paths<'_>) -> Value {
     match key {
         "environment" | "labels" => mapping(value, |item| split(item, &['='])),
-        "extra_hosts" => mapping(value, |item| split(item, &['=', ':'])),
+        "extra_hosts" => extra_hosts(value),
         "depends_on" => mapping(value, |name| (name, json!({"condition": "service_started", "required": "true"}))),
         "networks" => mapping(value, |name| (name, Value::Null)),
         "build" => expand(value, "context"),
         "extends" => expand(value, "service"),
         "post_start" | "pre_stop" => items(value).into_iter().map(hook).collect(),
         "tmpfs" => items(value).into(),
-        "env_file" => items(value).into_iter().map(|file| env_file(file, paths)).collect(),
+        "env_file" => {
+            let mut files = Vec::new();
+            extend(&mut files, items(value).into_iter().map(|file| env_file(file, paths)));
+            files.into()
+        }
         "volumes" => by_target(value, "/", |item| volume(item, paths)),
         "secrets" => by_target(value, "/run/secrets", |item| expand(item, "source")),
         "configs" => by_target(value, "/", |item| expand(item, "source")),
@@ -121,8 +131,29 @@ fn hook(mut value: Value) -> Value {
     value
 }
 
+/// Gives each host a list of addresses, to which later entries and files add.
+fn extra_hosts(value: Value) -> Value {
+    let entries = match value {
+        Value::Object(hosts) => Vec::from_iter(hosts),
+        Value::Array(entries) if entries.iter().all(Value::is_string) => {
+            let pairs = entries.iter().filter_map(Value::as_str).map(|entry| split(entry, &['=', ':']));
+            pairs.map(|(name, address)| (name.to_owned(), address)).collect()
+        }
+        wrong => return wrong,
+    };
+    let mut hosts: BTreeMap<String, Vec<Value>> = BTreeMap::new();
+    for (name, addresses) in entries {
+        extend(hosts.entry(name).or_default(), items(addresses));
+    }
+    hosts.into_iter().collect()
+}
+
 fn env_file(value: Value, paths: &Paths<'_>) -> Value {
     let mut file = expand(value, "path");
+    // Compose compares the paths as they are written, so `./a.env` does not replace `a.env`.
+    if let Some(written) = file["path"].as_str() {
+        file[ITEM_KEY] = format!("{}/{written}", paths.folder.display()).into();
+    }
     paths.rewrite(file.get_mut("path"));
     file
 }

@@ -2,6 +2,9 @@
 
 use serde_json::Value;
 
+/// The field that identifies an item of a list whose order matters. Other lists with keys are mappings in the long form.
+pub const ITEM_KEY: &str = "x-key-for-merging";
+
 /// `path` has the keys that lead from the top of the file to both values.
 pub fn merge(base: &mut Value, later: Value, path: &[&str]) {
     let is_replaced = matches!(
@@ -19,13 +22,27 @@ pub fn merge(base: &mut Value, later: Value, path: &[&str]) {
         }
         // Most lists of the extension are commands.
         (base, later) if path.contains(&crate::EXTENSION) => *base = later,
-        (Value::Array(base), Value::Array(mut later)) => {
-            later.retain(|item| !base.contains(item));
+        (Value::Array(base), Value::Array(later)) if matches!(path, ["services", _, "post_start" | "pre_stop"]) => {
             base.extend(later);
         }
+        (Value::Array(base), Value::Array(later)) => extend(base, later),
         (_, Value::Null) => {}
         (base, later) => *base = later,
     }
+}
+
+/// An item replaces an earlier one with the same key, in its place.
+pub fn extend(list: &mut Vec<Value>, items: impl IntoIterator<Item = Value>) {
+    for item in items {
+        match list.iter_mut().find(|earlier| key_of(earlier) == key_of(&item)) {
+            Some(earlier) => *earlier = item,
+            None => list.push(item),
+        }
+    }
+}
+
+fn key_of(item: &Value) -> &Value {
+    item.get(ITEM_KEY).unwrap_or(item)
 }
 
 pub fn remove(value: &mut Value, path: &[impl AsRef<str>]) {

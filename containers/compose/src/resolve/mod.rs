@@ -1,10 +1,12 @@
 //! Resolves variables, override files, `extends` and `include` into one document.
 
+mod anchors;
 pub mod dotenv;
 pub mod interpolation;
 mod loader;
 mod long_form;
 mod merge;
+mod settings;
 pub mod text;
 mod yaml;
 
@@ -20,17 +22,18 @@ use std::path::{Path, PathBuf};
 /// The keys at the top of a file that define things by name.
 const SECTIONS: [&str; 5] = ["services", "volumes", "networks", "secrets", "configs"];
 const PROJECT_NAME: &str = "COMPOSE_PROJECT_NAME";
-const DEFAULT_FILES: [&str; 4] = ["compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"];
-const OVERRIDE_FILES: [&str; 4] =
-    ["compose.override.yml", "compose.override.yaml", "docker-compose.override.yml", "docker-compose.override.yaml"];
 
 pub struct Project {
     pub name: String,
+    /// It follows `name` in the names of images and containers.
+    pub separator: char,
     /// The absolute folder of the main file.
     pub folder: PathBuf,
     /// The main file and those that override it, as the user would write them.
     pub files: Vec<PathBuf>,
-    /// The environment, completed by `.env`.
+    /// Absolute; usually only `.env`.
+    pub env_files: Vec<PathBuf>,
+    /// The environment, completed by `env_files`.
     pub variables: Variables,
     pub usage: Usage,
     pub document: Value,
@@ -39,9 +42,10 @@ pub struct Project {
 pub fn project(path: &Path, environment: &Variables, report: &mut Report) -> Result<Project, Error> {
     let absolute = std::path::absolute(path).map_err(|error| Error::Read { path: path.to_owned(), error })?;
     let folder = clean(&absolute.join(".."));
+    let env_files = settings::env_files(&folder, environment, report);
     let mut loader = Loader::new(&folder, report);
-    let mut variables = loader.variables(Path::new("."), Vec::new(), environment)?;
-    let files = files(&folder, Path::new(path.file_name().unwrap_or_default()), &variables);
+    let mut variables = loader.variables(&env_files, environment)?;
+    let files = settings::files(&folder, Path::new(path.file_name().unwrap_or_default()), &variables, loader.report);
     let name = project_name(&folder, &files, &variables)?;
     variables.insert(PROJECT_NAME.to_owned(), name.clone());
     let document = loader.load(&files, Path::new("."), &variables)?;
@@ -50,23 +54,16 @@ pub fn project(path: &Path, environment: &Variables, report: &mut Report) -> Res
         report.note(None, format!("{} is merged in, as by `docker compose up`", file.display()));
     }
     let files = files.iter().map(|file| path.with_file_name(file)).collect();
-    Ok(Project { name, folder, files, variables, usage, document })
-}
-
-/// Returns the main file, and those that `docker compose up` would merge with it.
-fn files(folder: &Path, main: &Path, variables: &Variables) -> Vec<PathBuf> {
-    if let Some(listed) = variables.get("COMPOSE_FILE") {
-        let separator = variables.get("COMPOSE_PATH_SEPARATOR").map_or(":", String::as_str);
-        let listed = Vec::from_iter(listed.split(separator).map(PathBuf::from));
-        if clean(&folder.join(&listed[0])) == folder.join(main) {
-            return listed;
-        }
-    }
-    let mut files = vec![main.to_owned()];
-    if DEFAULT_FILES.map(Path::new).contains(&main) {
-        files.extend(OVERRIDE_FILES.iter().map(PathBuf::from).find(|file| folder.join(file).is_file()));
-    }
-    files
+    Ok(Project {
+        name,
+        separator: settings::separator(&variables),
+        folder,
+        files,
+        env_files,
+        variables,
+        usage,
+        document,
+    })
 }
 
 fn project_name(folder: &Path, files: &[PathBuf], variables: &Variables) -> Result<String, Error> {

@@ -17,7 +17,8 @@ pub struct Document {
 
 pub fn parse(text: &str) -> Result<Vec<Document>, serde_yaml_ng::Error> {
     let (mut documents, mut builder) = (Vec::new(), Builder::default());
-    for document in serde_yaml_ng::Deserializer::from_str(text) {
+    let text = super::anchors::with_unique_names(text);
+    for document in serde_yaml_ng::Deserializer::from_str(&text) {
         let value = builder.deserialize(document)?;
         let replaced = std::mem::take(&mut builder.tags).into_keys().collect();
         if !value.is_null() {

@@ -94,7 +94,7 @@ impl<'a> Addresses<'a> {
             let absolute = project.folder.join(&path);
             // These files define the addresses, and are in each mount of the whole project.
             let is_compose_file = project.files.iter().any(|file| file.file_name() == path.file_name());
-            if path != top && (is_compose_file || absolute == project.folder.join(".env") || absolute.is_symlink()) {
+            if path != top && (is_compose_file || project.env_files.contains(&absolute) || absolute.is_symlink()) {
                 continue;
             }
             if let Ok(entries) = fs::read_dir(&absolute) {

@@ -22,6 +22,8 @@ pub type Mounts = BTreeMap<String, Mount>;
 pub struct Mount {
     pub source: Source,
     pub is_read_only: bool,
+    /// Whether a volume lacks the files that the image has at its target.
+    pub starts_empty: bool,
 }
 
 #[derive(Clone)]
@@ -121,7 +123,8 @@ impl Reader<'_> {
             for (target, mount) in
                 mounts.iter().filter(|(_, it)| matches!(it.source, Source::Volume(_) | Source::Bind(_)))
             {
-                self.add("volumes_from", target, is_read_only || mount.is_read_only, |_| Ok(mount.source.clone()));
+                let is_read_only = is_read_only || mount.is_read_only;
+                self.add("volumes_from", target, |_| Ok(Mount { is_read_only, ..mount.clone() }));
             }
         }
     }
@@ -129,7 +132,10 @@ impl Reader<'_> {
     fn read(&mut self) {
         let (service, definitions) = (self.service, &self.stack.definitions);
         for (target, mount) in &service.volumes {
-            self.add("volumes", target, mount.read_only.0, |reader| reader.volume(target, mount));
+            let starts_empty = mount.kind == "bind" || mount.volume.nocopy == Some(Flag(true));
+            self.add("volumes", target, |reader| {
+                Ok(Mount { source: reader.volume(target, mount)?, is_read_only: mount.read_only.0, starts_empty })
+            });
         }
         for entry in &service.tmpfs {
             let (target, options) = entry.split_once(':').unwrap_or((entry, ""));
@@ -137,30 +143,27 @@ impl Reader<'_> {
                 self.report.warn(self.name, format!("the options of the tmpfs at {target} are ignored, except `ro`"));
             }
             let target = clean(&Path::new("/").join(target)).display().to_string();
-            self.add("tmpfs", &target, options.split(',').any(|option| option == "ro"), |_| Ok(Source::Memory));
+            let is_read_only = options.split(',').any(|option| option == "ro");
+            self.add("tmpfs", &target, |_| Ok(Mount { source: Source::Memory, is_read_only, starts_empty: true }));
         }
         for (key, used, defined) in
             [("secrets", &service.secrets, &definitions.secrets), ("configs", &service.configs, &definitions.configs)]
         {
             for (target, file) in used {
-                self.add(key, target, true, |reader| reader.file(&file.source, defined));
+                self.add(key, target, |reader| {
+                    Ok(Mount { source: reader.file(&file.source, defined)?, is_read_only: true, starts_empty: true })
+                });
             }
         }
     }
 
     /// Adds a mount, unless the extension replaces or removes it.
-    fn add(
-        &mut self,
-        key: &str,
-        target: &str,
-        is_read_only: bool,
-        source: impl FnOnce(&mut Self) -> Result<Source, Mistake>,
-    ) {
+    fn add(&mut self, key: &str, target: &str, mount: impl FnOnce(&mut Self) -> Result<Mount, Mistake>) {
         if self.service.extension.role.get("mounts").is_some_and(|mounts| mounts.get(target).is_some()) {
             return;
         }
-        match source(self) {
-            Ok(source) => drop(self.mounts.insert(target.to_owned(), Mount { source, is_read_only })),
+        match mount(self) {
+            Ok(mount) => drop(self.mounts.insert(target.to_owned(), mount)),
             Err(mistake) => self.report.refuse(self.name, key, mistake.to_string()),
         }
     }

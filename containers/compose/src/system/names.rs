@@ -46,7 +46,21 @@ impl<'a> Names<'a> {
                 report.refuse(user, key, ambiguous(name, owners));
             }
         }
+        names.check_node_names(report);
         names
+    }
+
+    fn check_node_names(&self, report: &mut Report) {
+        for (name, owners) in &self.owners {
+            if name.strip_prefix(['n', 'N']).is_some_and(|number| number.parse::<u32>().is_ok()) {
+                for owner in owners {
+                    report.warn(
+                        *owner,
+                        "a host name such as n1 leads to its service, but in schedules and reports, n1 is the first node; `doctor` lists the node of each service",
+                    );
+                }
+            }
+        }
     }
 
     pub fn aliases(&self, service: &str) -> Vec<&str> {
@@ -68,10 +82,13 @@ impl<'a> Names<'a> {
     ) -> Vec<PrivateName<'a>> {
         let (key, mut private) = ("extra_hosts", Vec::new());
         for (name, written) in &service.extra_hosts {
-            let [written] = written.as_slice() else {
-                report.refuse(user, key, format!("give {name} exactly one address"));
+            let [written, others @ ..] = written.as_slice() else {
+                report.refuse(user, key, format!("give {name} an address"));
                 continue;
             };
+            if !others.is_empty() {
+                report.warn(user, format!("{name} resolves only to {written}, the first of its addresses"));
+            }
             if written == "host-gateway" {
                 report.warn(user, format!("{name} does not resolve: nodes cannot reach this machine"));
                 continue;

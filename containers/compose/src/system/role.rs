@@ -2,7 +2,7 @@
 
 use super::{
     addresses::Addresses,
-    mounts::Mounts,
+    mounts::{Mounts, Source},
     names::Names,
     purpose::{Purpose, Purposes},
     template::template,
@@ -12,6 +12,7 @@ use super::{
 use crate::{
     Mapping, Report, Stack,
     model::{Condition, Healthcheck, Hook, Parsed, Service, Strings, Time},
+    resolve::Project,
 };
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -106,6 +107,8 @@ impl Role<'_> {
         self.set("command", command);
         let environment = self.environment("environment", &service.environment);
         self.set("environment", environment);
+        let unset = service.environment.iter().filter(|(_, value)| value.is_none());
+        self.set("unset_environment", Vec::from_iter(unset.map(|(name, _)| name.as_str())));
     }
 
     fn environment(&mut self, key: &str, variables: &BTreeMap<String, Option<String>>) -> Mapping {
@@ -158,8 +161,9 @@ impl Role<'_> {
         self.set("extra_hosts", json!(names.extra_hosts.get(self.name)));
         if self.service.container_name.is_empty() {
             let numbers = 1..=self.service.replicas().min(REPLICAS_MAX);
+            let Project { name: project, separator, .. } = &stack.project;
             let containers =
-                Vec::from_iter(numbers.map(|number| format!("{}-{}-{number}", stack.project.name, self.name)));
+                Vec::from_iter(numbers.map(|number| format!("{project}{separator}{}{separator}{number}", self.name)));
             self.set("host_names", containers);
         }
     }
@@ -172,6 +176,8 @@ impl Role<'_> {
             "mounts",
             Value::from_iter(mounts.iter().map(|(target, mount)| (target, volumes.text(&mount.source)))),
         );
+        let empty = mounts.iter().filter(|(_, mount)| mount.starts_empty && matches!(mount.source, Source::Volume(_)));
+        self.set("starts_empty", Vec::from_iter(empty.map(|(target, _)| target.as_str())));
         let root = self.service.read_only.0.then_some("/");
         let targets = mounts.iter().filter(|(_, mount)| mount.is_read_only).map(|(target, _)| target.as_str());
         self.set("read_only", Vec::from_iter(root.into_iter().chain(targets)));

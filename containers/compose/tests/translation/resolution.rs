@@ -106,3 +106,53 @@ fn encodings_and_line_ends_make_no_difference() {
     }
     Project::new(b"# caf\xE9").assert_refused("save it as UTF-8");
 }
+
+#[test]
+fn an_alias_means_the_last_anchor_of_its_name() {
+    let project = Project::of_services(&[
+        "a: {image: &x é, user: *x, working_dir: &x-1 /one} # &x",
+        "b: {image: &x two, command: ['&x *x', a &x, *x, *x-1]}",
+        "c: {user: &y other, image: *x, working_dir: &x /three, command: [*x, *y]}",
+    ]);
+    assert_eq!([&project.role("a")["user"], &project.role("c")["image"]], ["é", "two"]);
+    assert_eq!(project.role("b")["command"], json!(["&x *x", "a &x", "two", "/one"]));
+    assert_eq!(project.role("c")["command"], json!(["/three", "other"]));
+}
+
+#[test]
+fn an_env_file_that_is_named_again_keeps_its_place() {
+    let value = |files: &str, again: &str| {
+        let project = Project::of_services(&[&format!("a: {{image: i, env_file: [{files}]}}")])
+            .file("compose.override.yaml", format!("services: {{a: {{env_file: [{again}]}}}}"));
+        project.file("one", "A=1").file("two", "A=2").role("a")["environment"]["A"].take()
+    };
+    assert_eq!(value("one, two, one", ""), "2");
+    assert_eq!(value("one, gone, two", "{path: one, format: raw}, {path: gone, required: false}"), "2");
+    assert_eq!(value("one, two", "./one"), "1");
+}
+
+#[test]
+fn the_main_file_wins_over_included_files_and_the_first_of_these_over_the_next() {
+    let project = Project::new("include: [one.yaml, two.yaml]\nservices: {a: {environment: [A=0]}}")
+        .file("one.yaml", "services: {a: {image: i, environment: [A=1, B=1]}}")
+        .file("two.yaml", "services: {a: {image: i, environment: [A=2, B=2, C=2]}}");
+    assert_eq!(project.role("a")["environment"], json!({"A": "0", "B": "1", "C": "2"}));
+    project.assert_warns("several included files define `services.a`");
+    assert_eq!(project.file("compose.yaml", "include: [one.yaml, one.yaml]").translation().warnings, [""; 0]);
+}
+
+#[test]
+fn the_variables_of_compose_are_obeyed_or_named() {
+    let with = |name, value| {
+        let project = Project::of_services(&["a: {build: ., user: '${WHO:-nobody}'}"]).variable(name, value);
+        project.file(".env", "WHO=usual").file("one", "WHO=first").file("two", "WHO=$WHO-second")
+    };
+    assert_eq!(with("COMPOSE_ENV_FILES", "one,two").role("a")["user"], "first-second");
+    with("COMPOSE_ENV_FILES", "absent").assert_refused("absent");
+    assert_eq!(with("COMPOSE_DISABLE_ENV_FILE", "1").role("a")["user"], "nobody");
+    assert_eq!(with("COMPOSE_DISABLE_ENV_FILE", "False").role("a")["user"], "usual");
+    with("COMPOSE_DISABLE_ENV_FILE", "perhaps").assert_refused("true or false");
+    let role = with("COMPOSE_COMPATIBILITY", "true").role("a");
+    assert_eq!([&role["image"], &role["host_names"][0]], ["shop_a", "shop_a_1"]);
+    with("COMPOSE_FILE", "other.yaml").assert_warns("COMPOSE_FILE is ignored");
+}

@@ -14,6 +14,13 @@ fn each_key_reaches_its_role() {
         ("working_dir: /w", "working_directory", json!("/w")),
         ("user: 1000", "user", json!("1000")),
         ("read_only: true", "read_only", json!(["/"])),
+        ("environment: [A, B=]", "unset_environment", json!(["A"])),
+        (
+            "volumes: [./new:/a, /b, {type: volume, target: /c, volume: {nocopy: true}}]",
+            "starts_empty",
+            json!(["/a", "/c"]),
+        ),
+        ("extra_hosts: [x=127.0.0.2, x=127.0.0.3]", "extra_hosts", json!({"x": "127.0.0.2"})),
         ("hostname: h", "hostname", json!("h")),
         ("container_name: c", "aliases", json!(["a.shop_default", "c"])),
         ("networks: {default: {aliases: [x]}}", "aliases", json!(["a.shop_default", "x"])),

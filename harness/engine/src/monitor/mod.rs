@@ -61,7 +61,7 @@ impl Monitor {
             is_cautious: settings.messages == MessageSource::Tcp(Protocol::Whitewater),
         });
         let checker = Arc::new(Mutex::new(checker));
-        let host_names = HostNames::new(test.conventions().host_names);
+        let host_names = HostNames::of(test, &test.conventions());
         let find = {
             let nodes = Arc::clone(&nodes);
             move |text: &str| host_names.find(&nodes, text).and_then(|node| nodes.iter().position(|it| it == node))

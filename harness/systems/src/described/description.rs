@@ -277,7 +277,7 @@ pub struct NodeDescription {
     /// The host names that all nodes of this role share.
     #[serde(default)]
     pub(super) aliases: Vec<String>,
-    /// The next eight fields need this one.
+    /// The next ten fields need this one.
     pub(super) image: Option<String>,
     pub(super) entrypoint: Option<Vec<Template>>,
     pub(super) working_directory: Option<PathBuf>,
@@ -290,6 +290,11 @@ pub struct NodeDescription {
     pub(super) extra_hosts: BTreeMap<String, IpAddr>,
     #[serde(default)]
     pub(super) read_only: BTreeSet<PathBuf>,
+    #[serde(default)]
+    pub(super) starts_empty: BTreeSet<PathBuf>,
+    /// The variables of the image that the node does not get.
+    #[serde(default)]
+    pub(super) unset_environment: BTreeSet<String>,
     /// A folder with more commands of the workload, which run on these nodes.
     pub(super) commands: Option<PathBuf>,
     /// The name of the first role.

@@ -125,10 +125,12 @@ impl Description {
             extra_hosts: node.extra_hosts.clone(),
             mounts: BTreeMap::new(),
             volumes: BTreeMap::new(),
+            starts_empty: node.starts_empty.clone(),
             read_only: node.read_only.clone(),
             templates: pinned.templates.clone(),
             sees_test: false,
         };
+        container.environment.retain(|name, _| !node.unset_environment.contains(name));
         // The disk of the only user of a mount takes over its files. A job that has ended before is no user.
         let is_alone = |target: &Path, is_same: &dyn Fn(&MountSource) -> bool| {
             let mut others = self.nodes().filter(|(other, _)| *other != role && !self.starts_after_job(role, other));
@@ -259,6 +261,8 @@ impl NodeDescription {
             ("domainname", self.domainname.is_some()),
             ("extra_hosts", !self.extra_hosts.is_empty()),
             ("read_only", !self.read_only.is_empty()),
+            ("starts_empty", !self.starts_empty.is_empty()),
+            ("unset_environment", !self.unset_environment.is_empty()),
         ];
         keys.into_iter().find(|(_, is_set)| *is_set).map(|(key, _)| (key, format!("`{key}` needs `image`")))
     }
@@ -275,6 +279,9 @@ impl NodeDescription {
         }
         if let Some(path) = self.read_only.iter().find(|it| *it != Path::new("/") && !self.mounts.contains_key(*it)) {
             return Some(("read_only", format!("{} is neither in `mounts` nor `/`", path.display())));
+        }
+        if let Some(path) = self.starts_empty.iter().find(|path| !self.mounts.contains_key(*path)) {
+            return Some(("starts_empty", format!("{} is not in `mounts`", path.display())));
         }
         for (target, source) in &self.mounts {
             let wrong = match source {

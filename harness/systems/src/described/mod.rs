@@ -248,7 +248,7 @@ impl System for DescribedSystem {
             address: spec.client,
             control: spec.control,
             all: all.into_iter().map(|(_, (name, address))| Endpoint { name: name.clone(), address }).collect(),
-            host_names: HostNames::new(profile.conventions.host_names.clone()),
+            host_names: HostNames::of(test, &profile.conventions),
             description: start.description.clone(),
             is_of_first_role: test.role_of(&spec.name) == test.roles.first(),
             folder: self.folder.clone(),

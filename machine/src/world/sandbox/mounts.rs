@@ -44,8 +44,7 @@ pub(super) fn names<'a>(
     address: fn(&Host) -> IpAddr,
 ) -> Vec<(IpAddr, &'a str)> {
     // A service may be called `n2` although its node is another one.
-    let is_alias = |name: &String| containers.aliases.values().any(|aliases| aliases.contains(name));
-    let own = nodes.iter().filter(|node| !is_alias(&node.name));
+    let own = nodes.iter().filter(|node| containers.owners_of(&node.name).is_empty());
     let mut names = Vec::from_iter(own.map(|node| (address(node), node.name.as_str())));
     for node in nodes {
         let aliases = containers.aliases.get(&node.name).into_iter().flatten();
@@ -86,7 +85,11 @@ pub(super) fn create(
         if files.has_own_locks {
             memory::cover_run(&files.roots, &node.name)?;
         }
-        replace("/etc/hostname", |_| format!("{}\n", node.name))?;
+        let hostname = containers.host_name(&node.name, files.host_names.get(&node.name));
+        if hostname != node.name {
+            node.namespace.set_host_name(&hostname)?;
+        }
+        replace("/etc/hostname", |_| format!("{hostname}\n"))?;
         if has_disks {
             kernel().cover_boot_id()?;
         }
@@ -111,7 +114,7 @@ pub(super) fn create(
         views.extend(views_at(|node| node.control, &[of_node])?);
         if let Some(container) = containers.nodes.get(&node.name) {
             let names = names(nodes, files, containers, |node| node.address);
-            let instance = Arc::new(Instance::enter(&node.name, container, &node.namespace, &data, &names, files)?);
+            let instance = Arc::new(Instance::enter(node, container, hostname, &data, &names, files)?);
             for address in [node.address, node.control] {
                 let changes = Changes {
                     root: None,

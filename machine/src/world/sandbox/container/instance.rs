@@ -7,7 +7,7 @@ use crate::{
     view::{ASSERTIONS, Exec, SEARCH_PATH, View},
     world::{
         kernel::kernel,
-        sandbox::{Files, Namespace, memory::SHARED_MEMORY, roots},
+        sandbox::{Files, Namespace, memory::SHARED_MEMORY, mounts::Host, roots},
     },
 };
 use nix::sys::statfs::{OVERLAYFS_SUPER_MAGIC, statfs};
@@ -55,10 +55,10 @@ impl Instance {
 
     /// Moves this thread's mount namespace into the root folder of a node. `data` is its data folder, and `names` has the
     /// host names of all nodes.
-    pub(in crate::world) fn enter(
-        node: &str,
+    pub(in crate::world::sandbox) fn enter(
+        Host { name: node, namespace, .. }: &Host,
         container: &Container,
-        namespace: &Namespace,
+        hostname: String,
         data: &Path,
         names: &[(IpAddr, &str)],
         files: &Files,
@@ -92,8 +92,6 @@ impl Instance {
         }
         kernel().protect_settings()?;
 
-        let hostname = container.hostname.as_deref().unwrap_or(node).to_owned();
-        namespace.set_host_name(&hostname)?;
         let instance = Instance {
             container: container.clone(),
             hostname,
@@ -119,8 +117,9 @@ impl Instance {
         let mut hosts = vec![(self.namespace.address.into(), own_names.as_str())];
         hosts.extend(extra.iter().map(|(name, address)| (*address, name.as_str())));
         // This file would always give the first node of a role. The name server takes turns.
-        let is_unique = |name: &str| names.iter().filter(|(_, other)| *other == name).count() == 1;
-        let is_new = |name: &str| own_names.split(' ').all(|own| own != name) && !extra.contains_key(name);
+        let is_unique = |name: &str| names.iter().filter(|(_, other)| other.eq_ignore_ascii_case(name)).count() == 1;
+        let listed = Vec::from_iter(own_names.split(' ').chain(extra.keys().map(String::as_str)));
+        let is_new = |name: &str| !listed.iter().any(|other| other.eq_ignore_ascii_case(name));
         hosts.extend(names.iter().filter(|(_, name)| is_unique(name) && is_new(name)));
         let lines = String::from_iter(hosts.iter().map(|(address, name)| format!("{address}\t{name}\n")));
         let files = [

@@ -7,12 +7,14 @@
 //! | `instance` | enters a root folder, and starts programs in it |
 //! | `volumes` | mounts folders of the node's disk |
 //! | `layer` | finds data that a node has stored outside of its volumes |
+//! | `names` | chooses the host name of each node |
 //! | `dns` | resolves the names of nodes |
 
 pub(super) mod dns;
 mod instance;
 mod layer;
 mod mount_table;
+mod names;
 pub(super) mod root;
 mod sources;
 mod survey;
@@ -64,6 +66,9 @@ pub struct Container {
     pub mounts: BTreeMap<PathBuf, Mount>,
     /// The folder in the node's data for each path. It begins as a copy of the files that it hides.
     pub volumes: BTreeMap<PathBuf, String>,
+    /// The volumes and shared folders that do not begin with the files of the image.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub starts_empty: BTreeSet<PathBuf>,
     /// Keys of `mounts` and `volumes`, and `/`.
     pub read_only: BTreeSet<PathBuf>,
     /// The names of the commands in each test template of the image.

@@ -74,17 +74,36 @@ fn build(node: &str, container: &Container, sources: &mut Sources, locate: Locat
     roots::mount_image(node, &image, &container.image, &["dev", "proc", "sys"], &[])?;
     bind(Path::new("/proc"), &root.join("proc"))?;
     show_devices(&root.join("dev"))?;
-    let files = container.mounts.values().map(|mount| sources.open(mount)).collect::<io::Result<Vec<_>>>()?;
+    let mut files = BTreeMap::new();
+    for (target, mount) in &container.mounts {
+        files.insert(target, sources.open(mount)?);
+    }
+    // A volume begins as a copy of what is at its path. That is the folder of the image, also inside of another mount.
+    let mut of_image = Vec::new();
+    for target in container.volumes.keys().filter(|target| !container.mounts.contains_key(*target)) {
+        if container.starts_empty.contains(target) {
+            files.insert(target, sources.empty_folder()?);
+        } else if container.mounts.keys().chain(&container.starts_empty).any(|outer| target.starts_with(outer)) {
+            files.insert(target, sources.empty_folder()?);
+            of_image.push(target);
+        }
+    }
     on_thread(|| {
         // Symbolic links have to lead to the files of the new root folder.
         unshare(CloneFlags::CLONE_FS)?;
         chroot(&root)?;
         env::set_current_dir("/")?;
         let failed = |target: &Path, error| mistake(node, format!("{} cannot be mounted: {error}", target.display()));
-        for ((target, mount), file) in container.mounts.iter().zip(&files) {
-            if matches!(mount, Mount::Shared(_)) && target.is_dir() && sorted_names(&path_of(file))?.is_empty() {
-                copy_tree(target, &path_of(file), &|_| false)?;
+        for target in of_image.into_iter().filter(|target| target.is_dir()) {
+            files.insert(target, mounts::open(target)?);
+        }
+        for (target, mount) in &container.mounts {
+            let is_filled = matches!(mount, Mount::Shared(_)) && !container.starts_empty.contains(target);
+            if is_filled && target.is_dir() && sorted_names(&path_of(&files[target]))?.is_empty() {
+                copy_tree(target, &path_of(&files[target]), &|_| false)?;
             }
+        }
+        for (target, file) in &files {
             show(file, target).map_err(|error| failed(target, error))?;
         }
         for folder in container.volumes.keys().chain([&container.directory]) {

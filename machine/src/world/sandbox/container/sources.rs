@@ -83,6 +83,12 @@ impl Sources {
         mounts::open(&new)
     }
 
+    pub fn empty_folder(&mut self) -> io::Result<File> {
+        let new = self.new_entry();
+        fs::create_dir(&new)?;
+        mounts::open(&new)
+    }
+
     fn new_entry(&mut self) -> PathBuf {
         self.entries += 1;
         self.folder.join(self.entries.to_string())
