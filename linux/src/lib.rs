@@ -5,6 +5,8 @@
 
 pub mod allocator;
 pub mod before_exec;
+#[doc(hidden)]
+pub mod child;
 pub mod clock_code;
 pub mod cpu;
 pub mod forked;

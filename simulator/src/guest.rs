@@ -67,6 +67,7 @@ pub(crate) enum Request {
     EndSample,
     Catch { trap: RawFd },
     EndTrap { trap: RawFd },
+    RepeatIds { host: Ipv4Addr },
 }
 
 /// The requests whose result is a new descriptor.
@@ -165,6 +166,13 @@ pub fn set_boot_id(host: Ipv4Addr, text: &str) -> io::Result<()> {
 #[doc(hidden)]
 pub fn spare(host: Ipv4Addr) -> io::Result<()> {
     Request::Spare { host }.send().map(drop)
+}
+
+/// Declares that the next child of this thread is the main process of a container on a host. It and its descendants get the
+/// IDs that they had after the last such start.
+#[doc(hidden)]
+pub fn repeat_ids(host: Ipv4Addr) -> io::Result<()> {
+    Request::RepeatIds { host }.send().map(drop)
 }
 
 /// Returns by how many ns a clock of a host is ahead of a right one.

@@ -14,6 +14,7 @@ mod pipes;
 mod polling;
 mod ports;
 pub(crate) mod reservation;
+mod restart_order;
 pub(crate) mod restarts;
 pub(crate) mod stop;
 mod tail;

@@ -19,6 +19,8 @@ pub use error::WorldError;
 pub use kernel::{keep_as_log, open_output};
 #[doc(hidden)]
 pub use listeners::service_ports;
+#[doc(hidden)]
+pub use process::Life;
 pub use process::{ChildEnd, Ended, OwnEnd, ProcessEnd, UnexpectedExit};
 pub use processes::{Connect, NodeNetwork, ProcessWorld};
 pub use site::{LastWords, MAIN_PROCESS, NodeSpec, PeerSpec, Site, SiteNode};
@@ -111,6 +113,18 @@ pub trait World: Send + Sync {
     /// Returns an error if it cannot be started.
     fn spawn_guest(&self, _node: &str, _command: Command) -> io::Result<Child> {
         Err(io::ErrorKind::Unsupported.into())
+    }
+
+    /// Returns the main process of a node, if it exists. Unlike its ID, the result differs after each start.
+    #[doc(hidden)]
+    fn life(&self, node: &str) -> Option<Life> {
+        self.pid(node).map(|pid| Life { pid, number: 0 })
+    }
+
+    /// As [`World::await_own_end`], but also finds the end if a later process has the same ID.
+    #[doc(hidden)]
+    fn await_end_of<'a>(&'a self, node: &'a str, life: Life, limit: Duration) -> BoxFuture<'a, Option<Ended>> {
+        self.await_own_end(node, life.pid, limit)
     }
 
     /// Returns how often the processes of a node were asked to terminate.

@@ -80,3 +80,12 @@ mod tests {
         assert!(!from_outside(Signal::SIGABRT as i32) && !from_outside(0) && !from_outside(9 << 8));
     }
 }
+
+/// A process of a node, from its start to its end. In a container, the next one has the same ID.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[doc(hidden)]
+pub struct Life {
+    pub pid: u32,
+    /// How many processes have ended before it.
+    pub number: usize,
+}

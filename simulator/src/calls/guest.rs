@@ -129,6 +129,10 @@ impl Kernel {
                 let host = self.host_at(host)?;
                 self.spared_hosts.insert(host);
             }
+            Request::RepeatIds { host } => {
+                let host = self.host_at(host)?;
+                self.repeat_ids(host);
+            }
             Request::BeginSample => self.messages.begin_sample(),
             Request::EndSample => {
                 let sample = self.messages.end_sample();

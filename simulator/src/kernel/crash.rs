@@ -37,6 +37,13 @@ impl Kernel {
         })
     }
 
+    /// A new process has nothing to do with the crashes below an earlier one that had its ID.
+    pub(super) fn forget_crashes(&mut self, root: Tid) {
+        for kind in [CrashKind::BadAccess, CrashKind::Abort, CrashKind::Panic] {
+            self.crashes.ends.remove(&(root, kind));
+        }
+    }
+
     /// Notes a signal that the current thread is about to get.
     pub(super) fn note_crash_signal(&mut self, signal: i32) {
         if signal == SIGABRT {

@@ -24,6 +24,7 @@ mod place;
 mod preemption;
 mod process;
 mod remote;
+mod repeated_ids;
 mod schedule;
 mod scope;
 mod sleep;
@@ -146,6 +147,7 @@ pub struct Host {
     pub boot_id: String,
     /// The inode of its network namespace. While the file is open, no other namespace gets this number.
     namespace: (u64, Rc<File>),
+    repeated_ids: repeated_ids::RepeatedIds,
 }
 
 pub fn run(simulation: &Simulation, used: Option<&mut UsedFiles>, probes: &Probes) -> io::Result<Probed> {

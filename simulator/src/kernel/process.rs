@@ -58,6 +58,8 @@ pub struct Process {
     pub may_have_own_users: bool,
     /// The host on which it, or an ancestor, has asked for emulated IDs, as each command of a container does.
     pub container: Option<HostId>,
+    /// The host of the container whose main process it is, or descends from.
+    pub(super) repeats_ids_of: Option<HostId>,
     pub(super) inspection: Option<Inspection>,
     /// The files that it can execute, if a stack has needed them since it last mapped code.
     pub(super) code: Option<Vec<Code>>,
@@ -101,7 +103,12 @@ impl Kernel {
         let inode = file.metadata()?.ino();
         Ok(self.hosts.iter().position(|host| host.namespace.0 == inode).unwrap_or_else(|| {
             let boot_id = format!("00000000-0000-4000-8000-{:012x}\n", self.hosts.len());
-            self.hosts.push(Host { clocks: self.right_clocks, boot_id, namespace: (inode, file.into()) });
+            self.hosts.push(Host {
+                clocks: self.right_clocks,
+                boot_id,
+                namespace: (inode, file.into()),
+                repeated_ids: Default::default(),
+            });
             self.network.hosts.push(Default::default());
             self.hosts.len() - 1
         }))
@@ -131,6 +138,7 @@ impl Kernel {
             layout: Layout::default(),
             may_have_own_users: false,
             container: None,
+            repeats_ids_of: None,
             inspection: None,
             code: None,
             own_code: ProcessCode::default(),
@@ -146,6 +154,8 @@ impl Kernel {
             process.has_first_program = self.process().has_first_program;
             process.may_have_own_users = self.process().may_have_own_users;
             process.container = self.process().container;
+            process.repeats_ids_of = self.note_id(pid);
+            self.forget_crashes(pid);
             // An inspector shares the real descriptors of its parent, so a copy of the known ones could become wrong.
             if self.starts_inspector() {
                 process.inspection = Some(Inspection::of(self.thread().pid));

@@ -95,7 +95,7 @@ impl Kernel {
             if earlier == 0 {
                 self.show_clocks();
             }
-            let Some(event) = self.run_code(mem::take(&mut signal)) else { continue };
+            let Some(event) = self.with_repeated_id(|kernel| kernel.run_code(mem::take(&mut signal))) else { continue };
             let emulated = if let Event::Signal(number) = event { self.emulate_instruction(number) } else { None };
             // These stops leave no trace, not even in the steps of the clocks. A run would otherwise depend on when a heap
             // grows, and on whether the CPU can trap `cpuid`.

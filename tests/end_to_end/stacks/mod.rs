@@ -3,6 +3,7 @@
 
 mod containers;
 mod findings;
+mod restarts;
 
 use crate::{Folder, stderr, stdout};
 use std::{

@@ -48,6 +48,8 @@ pub(crate) struct Activity {
     pub reused_clients: std::sync::Mutex<BTreeMap<u64, Box<dyn Client>>>,
     /// The time of the last start of each node.
     pub(super) starts: std::sync::Mutex<BTreeMap<String, Instant>>,
+    /// When the restart of another node has last waited for each node.
+    pub(super) last_awaited: std::sync::Mutex<BTreeMap<String, Instant>>,
     pub first_starts: std::sync::Mutex<BTreeMap<String, Instant>>,
 }
 

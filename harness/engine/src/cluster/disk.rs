@@ -19,6 +19,8 @@ impl Cluster {
     pub(super) fn prepare_data(&self, NodeSpec { name, data, client, .. }: &NodeSpec) -> Result<(), WorldError> {
         // The disk may have to be mounted anew, so nothing may use it.
         self.end_remains(name);
+        // They belong to the last start.
+        self.note_child_crashes();
         let has_noticed_damage = self.note_start(name);
         let failed = |source| WorldError::File { node: name.clone(), path: data.clone(), source };
         let is_down = matches!(self.state(name), ProcessState::Dead | ProcessState::NotStarted);

@@ -26,6 +26,11 @@ pub(crate) struct NodeEnd {
 }
 
 impl NodeEnd {
+    /// The main process of a container has the same ID after each start.
+    pub fn has_same_process(&self, other: &NodeEnd) -> bool {
+        self.pid == other.pid && self.begun == other.begun
+    }
+
     pub fn summary(&self) -> String {
         let node = &self.node;
         match (&self.child, self.status) {

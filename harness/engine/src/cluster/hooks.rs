@@ -146,9 +146,9 @@ impl Cluster {
             return;
         }
         lock(&self.hooks.stopping).insert(node.to_owned());
-        let (start, pid, mut sequence) = (self.now(), self.pid(node), self.sequence(Hook::PreStop));
+        let (start, life, mut sequence) = (self.now(), self.life(node), self.sequence(Hook::PreStop));
         let mut calm_since = start;
-        while self.pid(node) == pid {
+        while self.life(node) == life {
             let is_disturbed = *self.activity.faults.borrow() > 1 || self.activity.last_heal() > Some(calm_since);
             let has_time = self.now() - start < self.start_limit();
             match self.advance(node, &mut sequence) {

@@ -79,7 +79,7 @@ impl Cluster {
     pub(crate) fn note_child_crashes(&self) {
         for end in self.world.take_child_ends().into_iter().filter_map(|end| self.examine_child_end(end)) {
             let all = &mut self.ends().all;
-            if !all.iter().any(|known| known.pid == end.pid && known.facts.manner == Manner::BadAccess) {
+            if !all.iter().any(|known| known.has_same_process(&end) && known.facts.manner == Manner::BadAccess) {
                 all.push(end);
             }
         }
@@ -91,7 +91,7 @@ impl Cluster {
         }
         for end in self.nodes().iter().filter_map(|node| self.deadlock(node)) {
             let all = &mut lock(&self.ends).all;
-            if all.iter().all(|known| known.pid != end.pid) {
+            if all.iter().all(|known| !known.has_same_process(&end)) {
                 all.push(end);
             }
         }
@@ -107,7 +107,7 @@ impl Cluster {
             end.facts.conditions.insert(Rule::ChildCrash);
         }
         let is_shown = |known: &NodeEnd| known.facts.manner == end.facts.manner || known.facts.excuse().is_none();
-        if !ends.all.iter().any(|known| known.pid == end.pid && is_shown(known)) {
+        if !ends.all.iter().any(|known| known.has_same_process(&end) && is_shown(known)) {
             ends.all.push(end);
         }
     }
@@ -233,6 +233,9 @@ impl Cluster {
                 // The main process may have outlived the one that has stopped.
                 let _dead_already = self.kill(node).await;
             }
+            if self.is_due(node) {
+                self.await_needed(node, &|| *self.activity.faults.borrow() > 0).await;
+            }
             if self.is_due(node)
                 && let Err(error) = self.restart(node)
             {
@@ -328,7 +331,7 @@ impl Cluster {
                 _ => {}
             }
             // A script passes the crash of its child on, and both are one failure.
-            let is_cause = |known: &&mut NodeEnd| known.child.is_some() && known.pid == end.pid;
+            let is_cause = |known: &&mut NodeEnd| known.child.is_some() && known.has_same_process(&end);
             match ends.all.iter_mut().find(is_cause) {
                 Some(cause) if end.facts.manner == Manner::BadAccess => *cause = end,
                 _ => ends.all.push(end),

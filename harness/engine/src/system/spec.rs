@@ -59,7 +59,7 @@ pub struct RoleSpec {
     pub stop_process: StopProcess,
     /// The time from that signal until SIGKILL; `None` if each fault chooses it.
     pub stop_grace: Option<Duration>,
-    /// The roles for which the first start of a node waits.
+    /// The roles for which the first start of a node waits, and each later one without a supervisor.
     pub depends_on: BTreeMap<String, Condition>,
     /// Whether the status of a node says nothing, so that only its process and its ports show that it is ready.
     pub lacks_health_check: bool,

@@ -22,14 +22,18 @@ use std::{
     io,
     net::{Ipv4Addr, SocketAddr},
     path::Path,
+    process::Command,
     sync::Arc,
 };
-use whitewater_linux::users::Owner;
+use whitewater_linux::{child::Child, users::Owner};
 
 /// Returns how many packets the kernel has rejected for a node because of a wrong checksum.
 pub(super) type ChecksumErrors = Box<dyn Fn() -> io::Result<u64> + Send + Sync>;
 /// Returns the addresses to which a process is connected.
 pub(super) type Peers = Box<dyn Fn(u32) -> Vec<SocketAddr>>;
+
+/// Starts a command on the thread that calls it.
+pub(super) type Spawn = Box<dyn FnOnce(&mut Command) -> io::Result<Child> + Send>;
 
 pub(super) trait Kernel: Sync {
     /// Opens or creates the file for the output of a program. `error` gets the reason if output cannot be written later.
@@ -72,6 +76,10 @@ pub(super) trait Kernel: Sync {
     /// only the processes of that container.
     fn isolate_processes(&self, owner: Owner) -> io::Result<User>;
 
+    /// Returns the function that starts the main process of the container at an address, with the ID of the `last` one. In a
+    /// simulation, its descendants get their earlier IDs, too. The command must not have been placed in the container yet.
+    fn repeat_process_ids(&self, command: &mut Command, address: Ipv4Addr, last: Option<u32>) -> io::Result<Spawn>;
+
     /// Makes the settings of the machine's kernel read-only in the mount namespace of this thread. Entry scripts of images
     /// try to tune them.
     fn protect_settings(&self) -> io::Result<()>;
@@ -95,6 +103,10 @@ pub(super) trait Kernel: Sync {
 
 pub(super) fn kernel() -> &'static dyn Kernel {
     if simulator::guest::is_inside() { &simulated::Simulated } else { &real::Real }
+}
+
+pub(super) fn spawn_with_new_id() -> Spawn {
+    Box::new(|command| command.spawn().map(Child::from))
 }
 
 /// Opens or creates the file for the output of a program. `error` gets the reason if output cannot be written later.

@@ -1,6 +1,6 @@
 //! The parts of a world on the real kernel: TUN devices, virtual cables, FUSE, a tracer for the clocks, and pipes.
 
-use super::{ChecksumErrors, Descendants, Kernel, Peers};
+use super::{ChecksumErrors, Descendants, Kernel, Peers, Spawn, spawn_with_new_id};
 use crate::{
     clock::NodeClock,
     disk::{FileSystem, NodeDisk},
@@ -23,9 +23,10 @@ use std::{
     net::{Ipv4Addr, SocketAddr, SocketAddrV4},
     os::unix::fs::FileExt,
     path::Path,
+    process::Command,
     sync::Arc,
 };
-use whitewater_linux::{interface, users::Owner};
+use whitewater_linux::{child::ChosenId, interface, users::Owner};
 
 /// More than the kernel's counters of all protocols need.
 const STATISTICS_BYTES_MAX: usize = 16 << 10;
@@ -104,6 +105,12 @@ impl Kernel for Real {
     fn isolate_processes(&self, owner: Owner) -> io::Result<User> {
         hide_other_processes()?;
         User::real(owner)
+    }
+
+    fn repeat_process_ids(&self, command: &mut Command, _: Ipv4Addr, last: Option<u32>) -> io::Result<Spawn> {
+        let Some(id) = last else { return Ok(spawn_with_new_id()) };
+        let chosen = ChosenId::request(command, id)?;
+        Ok(Box::new(|command| chosen.spawn(command)))
     }
 
     fn protect_settings(&self) -> io::Result<()> {

@@ -1,6 +1,6 @@
 //! The parts of a world in a simulation, which the simulator provides.
 
-use super::{ChecksumErrors, Descendants, Kernel, Peers};
+use super::{ChecksumErrors, Descendants, Kernel, Peers, Spawn};
 use crate::{
     clock::NodeClock,
     disk::{FileSystem, NodeDisk},
@@ -15,8 +15,8 @@ use crate::{
     },
 };
 use simulator::guest;
-use std::{fs::File, io, net::Ipv4Addr, path::Path, sync::Arc};
-use whitewater_linux::users::Owner;
+use std::{fs::File, io, net::Ipv4Addr, path::Path, process::Command, sync::Arc};
+use whitewater_linux::{child::Child, users::Owner};
 
 pub(super) struct Simulated;
 
@@ -86,6 +86,13 @@ impl Kernel for Simulated {
     /// The simulator serves the listing.
     fn isolate_processes(&self, _: Owner) -> io::Result<User> {
         Ok(User::Simulated)
+    }
+
+    fn repeat_process_ids(&self, _: &mut Command, address: Ipv4Addr, _: Option<u32>) -> io::Result<Spawn> {
+        Ok(Box::new(move |command| {
+            guest::repeat_ids(address)?;
+            command.spawn().map(Child::from)
+        }))
     }
 
     /// A simulation has its own `/sys`.

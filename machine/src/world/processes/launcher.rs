@@ -10,7 +10,7 @@ use nix::unistd::Pid;
 use std::{
     io,
     os::unix::process::CommandExt,
-    process::{Child, Command},
+    process::Command,
     sync::mpsc,
     thread::{self, JoinHandle},
 };
@@ -24,10 +24,7 @@ pub struct Launcher {
     thread: Option<JoinHandle<()>>,
 }
 
-struct Request {
-    command: Command,
-    answer: mpsc::Sender<io::Result<Child>>,
-}
+type Request = Box<dyn FnOnce() + Send>;
 
 impl Launcher {
     /// `begin` runs on the thread first, to set what the processes inherit.
@@ -37,23 +34,30 @@ impl Launcher {
             if let Some(begin) = begin {
                 begin();
             }
-            for Request { mut command, answer } in inbox {
-                prepare(&mut command);
-                // The sender of the request waits for the answer, so this does not fail.
-                let _ = answer.send(command.spawn());
+            for request in inbox {
+                request();
             }
         };
         let thread = thread::Builder::new().name("launcher".to_owned()).spawn(serve).map_err(WorldError::Launcher)?;
         Ok(Launcher { requests: Some(requests), thread: Some(thread) })
     }
 
-    /// Starts a process in a process group of its own.
-    pub fn spawn(&self, mut command: Command) -> io::Result<Child> {
+    /// Starts a process in a process group of its own. `spawn` takes the last step.
+    pub fn spawn<Child: Send + 'static>(
+        &self,
+        mut command: Command,
+        spawn: impl FnOnce(&mut Command) -> io::Result<Child> + Send + 'static,
+    ) -> io::Result<Child> {
         command.process_group(0);
         let (answer, outcome) = mpsc::channel();
         let gone = || io::Error::other("the thread that starts the nodes is gone");
         let requests = self.requests.as_ref().ok_or_else(gone)?;
-        requests.send(Request { command, answer }).map_err(|_| gone())?;
+        let request = move || {
+            prepare(&mut command);
+            // The sender of the request waits for the answer, so this does not fail.
+            let _ = answer.send(spawn(&mut command));
+        };
+        requests.send(Box::new(request)).map_err(|_| gone())?;
         outcome.recv().map_err(|_| gone())?
     }
 }

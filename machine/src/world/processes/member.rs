@@ -5,7 +5,10 @@ use super::{Connect, launcher::Launcher, node_process::NodeProcess};
 use crate::{
     launch::FailedStarts,
     lock,
-    world::{LastWords, MAIN_PROCESS, NodeCommands, NodeSpec, OwnEnd, ProcessEnd, SiteNode, WorldError},
+    world::{
+        LastWords, MAIN_PROCESS, NodeCommands, NodeSpec, OwnEnd, ProcessEnd, SiteNode, WorldError,
+        kernel::{Spawn, spawn_with_new_id},
+    },
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -56,8 +59,8 @@ impl Member {
         }
     }
 
-    /// Starts the processes. `may_end` is a way in which the main one may end by itself.
-    pub fn start(&self, commands: NodeCommands, may_end: Option<OwnEnd>) -> Result<u32, WorldError> {
+    /// Starts the processes. `spawn` starts the main one, and `may_end` is a way in which it may end by itself.
+    pub fn start(&self, commands: NodeCommands, spawn: Spawn, may_end: Option<OwnEnd>) -> Result<u32, WorldError> {
         let data = &self.spec.data;
         // The parent directory exists from the beginning. If it was deleted, so was the data that the node has to keep.
         // The start must fail then, instead of creating an empty data directory.
@@ -68,7 +71,7 @@ impl Member {
             _ => {}
         }
         self.take_killed();
-        let pid = self.main.spawn(&self.launcher, commands.main, may_end)?;
+        let pid = self.main.spawn(&self.launcher, commands.main, spawn, may_end)?;
         for (name, command) in commands.others {
             let mut others = lock(&self.others);
             let process = others.entry(name).or_insert_with_key(|name| {
@@ -83,7 +86,7 @@ impl Member {
                     &self.failed_starts,
                 ))
             });
-            process.spawn(&self.launcher, command, None)?;
+            process.spawn(&self.launcher, command, spawn_with_new_id(), None)?;
         }
         Ok(pid)
     }
@@ -111,10 +114,10 @@ impl Member {
         let has_main = !self.main.is_alive();
         let NodeCommands { main, others } = commands(has_main);
         if has_main {
-            self.main.spawn(&self.launcher, main, None)?;
+            self.main.spawn(&self.launcher, main, spawn_with_new_id(), None)?;
         }
         for (name, command) in others.into_iter().filter(|(name, _)| killed.contains(name)) {
-            self.process(&name)?.spawn(&self.launcher, command, None)?;
+            self.process(&name)?.spawn(&self.launcher, command, spawn_with_new_id(), None)?;
         }
         Ok(())
     }

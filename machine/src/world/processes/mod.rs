@@ -10,7 +10,8 @@ mod member;
 mod node_process;
 
 use super::{
-    ChildEnd, Ended, NodeCommands, NodeSpec, OwnEnd, PeerSpec, ProcessEnd, ProcessState, Site, World, WorldError,
+    ChildEnd, Ended, Life, NodeCommands, NodeSpec, OwnEnd, PeerSpec, ProcessEnd, ProcessState, Site, World, WorldError,
+    kernel::{Spawn, kernel, spawn_with_new_id},
 };
 use crate::{
     clock::NodeClock,
@@ -30,7 +31,7 @@ use nix::sys::signal::Signal;
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs, io,
-    net::SocketAddr,
+    net::{Ipv4Addr, SocketAddr},
     path::PathBuf,
     process::{Child, ChildStdin, ChildStdout, Command},
     sync::{Arc, atomic::Ordering::Relaxed},
@@ -88,6 +89,11 @@ pub trait NodeNetwork: Send + Sync {
 
     /// Returns the first failure of the parts that [`NodeNetwork::place`] gives to the programs of a node.
     fn own_failure(&self, _node: &str) -> Option<OwnFailure> {
+        None
+    }
+
+    /// Returns the address of a node if it runs in a container.
+    fn container_address(&self, _node: &str) -> Option<Ipv4Addr> {
         None
     }
 
@@ -183,6 +189,12 @@ impl ProcessWorld {
         let others = commands.others.iter_mut().map(|(_, command)| command);
         others.chain([&mut commands.main]).for_each(|command| self.network.place(node, command));
         commands
+    }
+
+    /// A container has the same process IDs after each start, so a program may find itself in its old PID file.
+    fn spawn_of_main(&self, node: &str, command: &mut Command) -> Result<Spawn, WorldError> {
+        let Some(address) = self.network.container_address(node) else { return Ok(spawn_with_new_id()) };
+        kernel().repeat_process_ids(command, address, self.member(node).main.last_pid()).map_err(WorldError::Launcher)
     }
 
     /// Notes a start that has failed for a file of the harness.
@@ -289,14 +301,15 @@ impl World for ProcessWorld {
         self.devices.disks.get(node)
     }
 
-    fn start(&self, node: &str, commands: NodeCommands, may_end: Option<OwnEnd>) -> Result<u32, WorldError> {
+    fn start(&self, node: &str, mut commands: NodeCommands, may_end: Option<OwnEnd>) -> Result<u32, WorldError> {
         self.end_remains(node);
-        self.member(node).start(self.placed(node, commands), may_end).inspect_err(|error| self.note_own(error))
+        let spawn = self.spawn_of_main(node, &mut commands.main)?;
+        self.member(node).start(self.placed(node, commands), spawn, may_end).inspect_err(|error| self.note_own(error))
     }
 
     fn spawn_guest(&self, node: &str, mut command: Command) -> io::Result<Child> {
         self.network.place(node, &mut command);
-        self.member(node).launcher.spawn(command)
+        self.member(node).launcher.spawn(command, Command::spawn)
     }
 
     fn terminations(&self, node: &str) -> u64 {
@@ -317,6 +330,10 @@ impl World for ProcessWorld {
 
     fn pid(&self, node: &str) -> Option<u32> {
         self.member(node).main.pid()
+    }
+
+    fn life(&self, node: &str) -> Option<Life> {
+        self.member(node).main.life()
     }
 
     fn pids(&self, node: &str) -> Vec<u32> {
@@ -433,6 +450,10 @@ impl World for ProcessWorld {
 
     fn await_own_end<'a>(&'a self, node: &'a str, pid: u32, limit: Duration) -> BoxFuture<'a, Option<Ended>> {
         Box::pin(self.member(node).main.await_own_end(pid, limit))
+    }
+
+    fn await_end_of<'a>(&'a self, node: &'a str, life: Life, limit: Duration) -> BoxFuture<'a, Option<Ended>> {
+        Box::pin(self.member(node).main.await_end_of(life, limit))
     }
 
     fn process_ends(&self) -> Vec<ProcessEnd> {

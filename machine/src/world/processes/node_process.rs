@@ -10,9 +10,10 @@ use crate::{
     threads::is_stopped,
     view::Viewer,
     world::{
-        ChildEnd, Ended, LastWords, NodeSpec, OutputStart, OwnEnd, ProcessEnd, ProcessState, StateChange,
+        ChildEnd, Ended, LastWords, Life, NodeSpec, OutputStart, OwnEnd, ProcessEnd, ProcessState, StateChange,
         UnexpectedExit, WorldError,
         kernel::{
+            Spawn,
             descendants::{Crash, Descendants},
             kernel,
         },
@@ -28,11 +29,12 @@ use std::{
     net::IpAddr,
     os::unix::process::ExitStatusExt,
     path::{Path, PathBuf},
-    process::{Child, Command, ExitStatus, Stdio},
+    process::{Command, ExitStatus, Stdio},
     sync::{Arc, Mutex, MutexGuard},
     time::{Duration, Instant},
 };
 use tokio::time::sleep;
+use whitewater_linux::child::Child;
 
 /// How long a signal may take to have an effect. Usually it takes microseconds, but it can take much longer on an
 /// overloaded machine.
@@ -82,10 +84,16 @@ impl Process {
         self.outputs.iter().for_each(Output::flush);
     }
 
-    /// Returns the exit status of a process. The running one may have the ID of an earlier one.
-    fn status_of(&self, pid: u32) -> Option<ExitStatus> {
+    /// Returns the last process with this ID, or else the next one.
+    fn life_of(&self, pid: u32) -> Life {
         let is_running = self.child.as_ref().is_some_and(|child| child.id() == pid);
-        self.ended.iter().rfind(|(ended, _)| *ended == pid && !is_running).map(|(_, status)| *status)
+        let position = if is_running { None } else { self.ended.iter().rposition(|(ended, _)| *ended == pid) };
+        Life { pid, number: position.unwrap_or(self.ended.len()) }
+    }
+
+    fn status_of(&self, life: Life) -> Option<ExitStatus> {
+        let (pid, status) = *self.ended.get(life.number)?;
+        (pid == life.pid).then_some(status)
     }
 }
 
@@ -160,7 +168,13 @@ impl NodeProcess {
     }
 
     /// Starts the process. `end` is a way in which it may end by itself.
-    pub fn spawn(&self, launcher: &Launcher, mut command: Command, end: Option<OwnEnd>) -> Result<u32, WorldError> {
+    pub fn spawn(
+        &self,
+        launcher: &Launcher,
+        mut command: Command,
+        spawn: Spawn,
+        end: Option<OwnEnd>,
+    ) -> Result<u32, WorldError> {
         let mut process = self.look();
         if process.child.is_some() {
             drop(process);
@@ -178,7 +192,7 @@ impl NodeProcess {
         let program = program::readable(&command);
         let launch = Launch::of(self.title.clone(), &command).on(&self.node).in_view(self.address, Viewer::Node);
         let _ = self.record.as_ref().map(|path| OutputStart::append(path, process.stdout_from, process.stderr_from));
-        let mut child = launcher.spawn(command).map_err(|source| {
+        let mut child = launcher.spawn(command, spawn).map_err(|source| {
             self.record(ProcessState::Dead);
             self.failed_starts.note_error(&launch, &source);
             let node = self.node.clone();
@@ -210,6 +224,16 @@ impl NodeProcess {
         self.look().child.as_ref().map(Child::id)
     }
 
+    pub fn life(&self) -> Option<Life> {
+        let process = self.look();
+        Some(process.life_of(process.child.as_ref()?.id()))
+    }
+
+    /// Returns the ID of the last process that has ended.
+    pub fn last_pid(&self) -> Option<u32> {
+        self.lock().ended.last().map(|(pid, _)| *pid)
+    }
+
     pub fn ends(&self) -> Vec<ProcessEnd> {
         self.look().own_ends.clone()
     }
@@ -238,9 +262,9 @@ impl NodeProcess {
 
     /// Waits until the process is gone, after it was killed.
     pub async fn await_killed(&self) -> Result<(), WorldError> {
-        let Some(pid) = self.pid() else { return Ok(()) };
-        let status = self.await_reaped(pid, SIGNAL_TIMEOUT).await;
-        status.map(drop).ok_or_else(|| self.no_effect("SIGKILL", pid, "it is still there"))
+        let Some(life) = self.life() else { return Ok(()) };
+        let status = self.await_reaped(life, SIGNAL_TIMEOUT).await;
+        status.map(drop).ok_or_else(|| self.no_effect("SIGKILL", life.pid, "it is still there"))
     }
 
     /// Returns how the last process has ended, if the harness has killed it or has asked it to terminate.
@@ -282,14 +306,19 @@ impl NodeProcess {
 
     /// Waits until the process with this ID has ended. Returns `None` if it still exists after `limit`.
     pub async fn await_own_end(&self, pid: u32, limit: Duration) -> Option<Ended> {
-        let status = self.await_reaped(pid, limit).await?;
-        Some(Ended { node: self.node.clone(), pid, status, is_killed: false })
+        let life = self.lock().life_of(pid);
+        self.await_end_of(life, limit).await
+    }
+
+    pub async fn await_end_of(&self, life: Life, limit: Duration) -> Option<Ended> {
+        let status = self.await_reaped(life, limit).await?;
+        Some(Ended { node: self.node.clone(), pid: life.pid, status, is_killed: false })
     }
 
     /// Waits without an async runtime until the process is gone, after it was killed.
     pub fn reap_killed(&self) {
         let mut process = self.lock();
-        if let Some(mut child) = process.child.take() {
+        if let Some(child) = process.child.take() {
             let _ = child.wait();
         }
         process.flush();
@@ -377,12 +406,12 @@ impl NodeProcess {
         Ok(pid)
     }
 
-    async fn await_reaped(&self, pid: u32, limit: Duration) -> Option<ExitStatus> {
+    async fn await_reaped(&self, life: Life, limit: Duration) -> Option<ExitStatus> {
         let start = Instant::now();
         // Most processes end quickly, so the first checks follow each other closely.
         let mut pause = Duration::from_micros(200);
         loop {
-            if let Some(status) = self.look().status_of(pid) {
+            if let Some(status) = self.look().status_of(life) {
                 return Some(status);
             }
             if start.elapsed() >= limit {

@@ -301,6 +301,11 @@ impl NodeNetwork for SwitchedNetwork {
         container::Instance::of(&view)?.user.own_failure(node)
     }
 
+    fn container_address(&self, node: &str) -> Option<Ipv4Addr> {
+        let view = view::find(self.client_address(node).ip(), view::Viewer::Node)?;
+        container::Instance::of(&view).map(|_| self.node(node).1.address)
+    }
+
     fn place(&self, node: &str, command: &mut Command) {
         self.node(node).1.place(command);
         view::enter(self.client_address(node).ip(), command);

@@ -25,6 +25,7 @@ mod thread;
 mod tree;
 
 pub use family::{Children, Family};
+pub(super) use ids::LAST_ID;
 pub use tree::Tree;
 
 use super::{Handle, Kernel};

@@ -48,12 +48,12 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     let crash = InnerFault::Crash { step: point.to_owned(), passing };
     let armed = context.now();
     context.expect_deaths(&nodes);
-    let living = nodes.iter().filter_map(|node| Some(Victim { node: node.clone(), pid: cluster.pid(node)? }));
+    let living = nodes.iter().filter_map(|node| Some(Victim { node: node.clone(), life: cluster.life(node)? }));
     let living: Vec<Victim> = living.collect();
     let mut victims = context.inject_inside(&nodes, &crash, &mut notes).await;
     // A node that reaches the step immediately dies before it can accept the command.
     let obeys = |node: &str| victims.iter().any(|victim| victim.node == node);
-    let silent = living.into_iter().filter(|it| !obeys(&it.node) && cluster.pid(&it.node) != Some(it.pid));
+    let silent = living.into_iter().filter(|it| !obeys(&it.node) && cluster.life(&it.node) != Some(it.life));
     let silent: Vec<Victim> = silent.collect();
     victims.extend(silent);
     // All nodes have the same time to reach the step.
@@ -66,7 +66,7 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
             Ok(false) => {
                 // The node may die at this moment, or later if it does not accept the command.
                 let is_off = context.take_back(victim, NodePart::Steps).await.is_ok();
-                if cluster.pid(&victim.node) != Some(victim.pid) {
+                if cluster.life(&victim.node) != Some(victim.life) {
                     dead.push(victim.node.clone());
                 } else if is_off {
                     cluster.no_longer_expect(&victim.node, OwnEnd::Killed);
@@ -103,8 +103,8 @@ pub(super) async fn conclude(
 /// # Errors
 /// Returns an error if the process ended for another reason.
 async fn dies(cluster: &Cluster, victim: &Victim, limit: Duration, point: &str) -> Result<bool, String> {
-    let Victim { node, pid } = victim;
-    let Some(ended) = cluster.await_own_end(node, *pid, limit).await else { return Ok(false) };
+    let Victim { node, life } = victim;
+    let Some(ended) = cluster.await_end_of(node, *life, limit).await else { return Ok(false) };
     let stderr = cluster.last_output(node);
     let is_crash =
         cluster.system().capabilities().inner_faults.is_some_and(|faults| faults.has_died_at(point, &stderr));

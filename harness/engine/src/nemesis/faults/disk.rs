@@ -147,13 +147,13 @@ async fn watch(
 ) -> Infallible {
     loop {
         context.cluster.sleep(STEP).await;
-        for Victim { node, pid } in victims {
-            if seen.contains_key(node) || context.cluster.pid(node) != Some(*pid) {
+        for Victim { node, life } in victims {
+            if seen.contains_key(node) || context.cluster.life(node) != Some(*life) {
                 continue;
             }
             let Ok(numbers) = context.cluster.inner_fault(node, &InnerRequest::ReadDisk).await else { continue };
             let count = since(node, &numbers, counted, before);
-            if count > 0 && context.cluster.pid(node) == Some(*pid) {
+            if count > 0 && context.cluster.life(node) == Some(*life) {
                 seen.insert(node.clone(), count);
             }
         }
@@ -194,14 +194,14 @@ async fn fail(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut 
 
     let (mut ended, mut failed) = (0, 0);
     for victim in &victims {
-        let Victim { node, pid } = victim;
+        let Victim { node, life } = victim;
         let has_caused = |end: &Ended| match cluster.disk(node) {
             Some(disk) => since(node, &disk.counts(), "syncs_failed", &before) > 0,
             None => end.status.code().is_some_and(|code| code != 0),
         };
         match context.ask(victim, &InnerRequest::ReadDisk).await {
             Some(numbers) => failed += since(node, &numbers, "syncs_failed", &before),
-            None => match cluster.await_own_end(node, *pid, Duration::ZERO).await {
+            None => match cluster.await_end_of(node, *life, Duration::ZERO).await {
                 Some(end) if has_caused(&end) => ended += 1,
                 Some(end) => notes.push(format!("{node} ended otherwise ({})", end.status)),
                 None => notes.push(format!("{node} does not answer")),
@@ -209,7 +209,7 @@ async fn fail(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut 
         }
         let is_taken_back = context.take_back(victim, NodePart::Disk).await.is_ok();
         // Until the node accepts this command, one of the remaining failures may still end it.
-        if is_taken_back && cluster.disk(node).is_none() && cluster.pid(node) == Some(*pid) {
+        if is_taken_back && cluster.disk(node).is_none() && cluster.life(node) == Some(*life) {
             cluster.no_longer_expect(node, OwnEnd::Failed);
         }
     }

@@ -50,19 +50,19 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     let mut victims = Vec::new();
     context.expect_deaths(&nodes);
     for node in &nodes {
-        if let (Some(pid), Some(disk)) = (cluster.pid(node), cluster.disk(node)) {
+        if let (Some(life), Some(disk)) = (cluster.life(node), cluster.disk(node)) {
             disk.kill_at(step.clone());
-            victims.push(Victim { node: node.clone(), pid });
+            victims.push(Victim { node: node.clone(), life });
         }
     }
     // All nodes have the same time to reach the step.
     let limit = Duration::from_nanos(planned.end_ns.saturating_sub(context.now())) * 2 / 3;
-    let ends = join_all(victims.iter().map(|victim| cluster.await_own_end(&victim.node, victim.pid, limit))).await;
+    let ends = join_all(victims.iter().map(|victim| cluster.await_end_of(&victim.node, victim.life, limit))).await;
     let mut dead = Vec::new();
-    for (Victim { node, pid }, end) in victims.iter().zip(ends) {
+    for (Victim { node, life }, end) in victims.iter().zip(ends) {
         let is_revoked = cluster.disk(node).is_none_or(NodeDisk::do_not_kill);
         let end = match end {
-            None if !is_revoked => cluster.await_own_end(node, *pid, DEATH_TIMEOUT).await,
+            None if !is_revoked => cluster.await_end_of(node, *life, DEATH_TIMEOUT).await,
             end => end,
         };
         match end {

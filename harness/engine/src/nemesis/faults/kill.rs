@@ -136,12 +136,13 @@ fn weigh(fault: &mut Fault, kills: Vec<Result<Ended, WorldError>>, notes: &mut V
     killed
 }
 
-/// Restarts a node unless another fault keeps it down, and waits until it answers.
+/// Restarts a node after those that it needs, unless another fault keeps it down, and waits until it answers.
 pub(super) async fn bring_back(context: &NemesisContext<'_>, node: &str) -> Return {
     let cluster = context.cluster;
     if !context.mends(node) {
         return Return::Left(format!("{node} is left {}", cluster.state(node)));
     }
+    cluster.await_needed(node, &|| context.has_planned_time()).await;
     if !context.reservations.release(node, Reservation::Killed) {
         return Return::Held(format!("{node} is left to another fault"));
     }
@@ -167,10 +168,12 @@ pub(super) async fn bring_back(context: &NemesisContext<'_>, node: &str) -> Retu
         if context.reservations.is_held(node, Reservation::Killed) || cluster.state(node) == ProcessState::Stopped {
             return Return::Held(format!("{node} was hit by another fault before it answered"));
         }
+        let waited = cluster.now() - cluster.unhindered_since(node, start);
+        let is_overdue = waited >= cluster.time_to_notice(node, cluster.restart_limit());
         match answer {
             Ok(_) if is_started => return Return::Held(format!("{node} has exited with 0")),
             Err(error @ WorldError::Ended { .. }) if is_started => return Return::Failed(error.to_string()),
-            Err(mut error) if cluster.now() - start >= cluster.time_to_notice(node, cluster.restart_limit()) => {
+            Err(mut error) if is_overdue => {
                 cluster.note_unready(node, start);
                 if let WorldError::NotAnswering { limit, .. } | WorldError::NotReady { limit, .. } = &mut error {
                     *limit = cluster.restart_limit();

@@ -79,7 +79,7 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     let cluster = context.cluster;
     let begun = context.now();
     context.expect_deaths(&nodes);
-    let victim = |node: &String| Some(Victim { node: node.clone(), pid: cluster.pid(node)? });
+    let victim = |node: &String| Some(Victim { node: node.clone(), life: cluster.life(node)? });
     let has_dependency = nodes.iter().any(|node| cluster.is_dependency(node));
     let (victims, patience) = match if has_dependency { 0 } else { planned.parameters.count("sync") } {
         0 => (nodes.iter().filter_map(victim).collect(), Duration::ZERO),
@@ -134,7 +134,7 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
 
     // Cancel the fault in nodes that have not died, so that they do not die later.
     for living in Vec::from_iter(nodes.iter().filter(|node| !fault.nodes_down.contains(node)).filter_map(victim)) {
-        if context.take_back(&living, NodePart::Disk).await.is_ok() && cluster.pid(&living.node) == Some(living.pid) {
+        if context.take_back(&living, NodePart::Disk).await.is_ok() && cluster.life(&living.node) == Some(living.life) {
             cluster.no_longer_expect(&living.node, OwnEnd::Killed);
         }
     }
@@ -161,7 +161,7 @@ fn unused_disks(faults: &[Fault], nodes: &[String]) -> Vec<String> {
 /// the time for faults ends. Also returns the last time at which the node is known to have had power.
 async fn die(
     context: &NemesisContext<'_>,
-    Victim { node, pid }: &Victim,
+    Victim { node, life }: &Victim,
     loss: Loss,
     (begun, patience): (u64, Duration),
 ) -> (u64, Option<Ended>) {
@@ -170,7 +170,7 @@ async fn die(
         biased;
         // A timer would let the node run until the next whole millisecond.
         () = std::future::ready(()), if patience.is_zero() => None,
-        ended = cluster.await_own_end(node, *pid, patience) => ended,
+        ended = cluster.await_end_of(node, *life, patience) => ended,
         _ = context.wait_until(context.now() + patience.as_nanos() as u64) => None,
     };
     let now = context.now();
@@ -189,7 +189,7 @@ async fn die(
     // The node dies instead of answering, so an error is expected.
     let failure = InnerFault::PowerFailure { loss, at_sync: None };
     let _ = cluster.inner_fault(node, &InnerRequest::Inject(failure)).await;
-    (time, cluster.await_own_end(node, *pid, DEATH_TIMEOUT).await)
+    (time, cluster.await_end_of(node, *life, DEATH_TIMEOUT).await)
 }
 
 /// Records how much data was not synced.
@@ -222,9 +222,9 @@ async fn enter_losses(cluster: &Cluster, victim: &Victim, loss: Loss, fault: &mu
 
 /// Waits until the power failure of a disk is complete.
 async fn complete(cluster: &Cluster, victim: &Victim, disk: &NodeDisk, loss: Loss) -> Result<Unsynced, String> {
-    let (Victim { node, pid }, start) = (victim, cluster.now());
+    let (Victim { node, life }, start) = (victim, cluster.now());
     // A change of the members may start the node again, and the disk then forgets its losses.
-    while cluster.pid(node).is_none_or(|now| now == *pid) && cluster.now() - start < DEATH_TIMEOUT {
+    while cluster.life(node).is_none_or(|now| now == *life) && cluster.now() - start < DEATH_TIMEOUT {
         // If another fault has ended the node before, its power fails now.
         disk.fail_power(loss, None);
         if let Some(unsynced) = disk.unsynced() {

@@ -77,15 +77,15 @@ pub(super) async fn shut_down(
     let cluster = context.cluster;
     let role = cluster.role_spec(node);
     let (signal, grace) = (role.stop_signal.unwrap_or(Signal::SIGTERM), role.stop_grace.unwrap_or(grace));
-    let (start, pid) = (cluster.now(), cluster.pid(node));
+    let (start, life) = (cluster.now(), cluster.life(node));
     cluster.run_pre_stop(node).await;
     let mut ended = match process.unwrap_or(role.stop_process) {
         StopProcess::All => cluster.end_by(node, signal, grace).await,
         StopProcess::Main => cluster.end_main_by(node, signal, grace).await,
     };
-    if let (None, Some(pid)) = (&ended, pid) {
+    if let (None, Some(life)) = (&ended, life) {
         // The hook has shut the node down.
-        ended = cluster.await_own_end(node, pid, Duration::ZERO).await;
+        ended = cluster.await_end_of(node, life, Duration::ZERO).await;
     }
     ended.inspect(|ended| cluster.note_hidden_crash(ended, start))
 }

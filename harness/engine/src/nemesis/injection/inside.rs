@@ -5,7 +5,7 @@ use crate::{
     future::join_all,
     history::Fault,
     system::{InnerFault, InnerRequest, NodePart},
-    world::ProcessState,
+    world::{Life, ProcessState},
 };
 use std::{collections::BTreeMap, io, time::Duration};
 
@@ -19,7 +19,7 @@ const STEP: Duration = Duration::from_millis(50);
 /// A node that was told to inject a fault, and its process at that time.
 pub(crate) struct Victim {
     pub node: String,
-    pub pid: u32,
+    pub life: Life,
 }
 
 impl NemesisContext<'_> {
@@ -62,18 +62,18 @@ impl NemesisContext<'_> {
     async fn tell_to(&self, node: &str, request: &InnerRequest) -> Result<Victim, String> {
         let begun = self.cluster.now();
         loop {
-            let pid = self.cluster.pid(node).ok_or_else(|| format!("{node} was dead"))?;
+            let life = self.cluster.life(node).ok_or_else(|| format!("{node} was dead"))?;
             let answer = self.cluster.inner_fault(node, request).await;
-            let now = self.cluster.pid(node);
-            let is_same = now == Some(pid);
+            let now = self.cluster.life(node);
+            let is_same = now == Some(life);
             match answer {
                 // A node may end because of the fault as soon as it has answered.
                 Ok(_) if is_same || now.is_none() || self.is_lasting(node, request) => {
-                    return Ok(Victim { node: node.to_owned(), pid });
+                    return Ok(Victim { node: node.to_owned(), life });
                 }
                 // The node may still obey, so the fault has to be taken back.
                 Err(error) if is_same && error.kind() == io::ErrorKind::TimedOut => {
-                    return Ok(Victim { node: node.to_owned(), pid });
+                    return Ok(Victim { node: node.to_owned(), life });
                 }
                 Err(error) if is_same && error.kind() != io::ErrorKind::ConnectionRefused => {
                     return Err(format!("{node} did not obey: {error}"));
@@ -86,10 +86,10 @@ impl NemesisContext<'_> {
 
     /// Queries a node until it answers. Returns `None` if its process has ended, or does not answer in time.
     pub async fn ask(&self, victim: &Victim, request: &InnerRequest) -> Option<BTreeMap<String, i64>> {
-        let Victim { node, pid } = victim;
+        let Victim { node, life } = victim;
         let begun = self.cluster.now();
         let is_lasting = self.is_lasting(node, request);
-        while (is_lasting || self.cluster.pid(node) == Some(*pid)) && self.cluster.now() - begun < PATIENCE {
+        while (is_lasting || self.cluster.life(node) == Some(*life)) && self.cluster.now() - begun < PATIENCE {
             if let Ok(numbers) = self.cluster.inner_fault(node, request).await {
                 return Some(numbers);
             }
@@ -116,9 +116,9 @@ impl NemesisContext<'_> {
     /// # Errors
     /// Returns an error if the process exists but does not answer.
     pub async fn take_back(&self, victim: &Victim, part: NodePart) -> Result<(), String> {
-        let Victim { node, pid } = victim;
+        let Victim { node, life } = victim;
         match self.ask(victim, &InnerRequest::End(part)).await {
-            None if self.cluster.pid(node) == Some(*pid) => Err(format!("{node} cannot be told that it is over")),
+            None if self.cluster.life(node) == Some(*life) => Err(format!("{node} cannot be told that it is over")),
             _ => Ok(()),
         }
     }

@@ -189,12 +189,12 @@ async fn await_event(cluster: &Cluster, node: &str, event: &Event, times: u64) -
             }
         }
         Event::Start => {
-            let mut last = cluster.pid(node);
+            let mut last = cluster.life(node);
             while seen < times {
                 cluster.sleep(EVENT_POLL).await;
-                let pid = cluster.pid(node);
-                seen += u64::from(pid.is_some() && pid != last);
-                last = pid;
+                let life = cluster.life(node);
+                seen += u64::from(life.is_some() && life != last);
+                last = life;
             }
         }
     }

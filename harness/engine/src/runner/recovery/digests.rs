@@ -118,10 +118,10 @@ async fn read_healthy_node(cluster: &Cluster, kind: OperationKind, log: &FaultLo
         cluster.state(node) == ProcessState::Running && !log.known().iter().any(|fault| is_hit(node, fault))
     };
     let node = sampled_nodes(cluster).into_iter().find(|node| is_healthy(node))?;
-    let process = cluster.pid(node);
+    let process = cluster.life(node);
     cluster.wait_answering(node, Duration::ZERO).await.ok()?;
     let dump = dump(cluster, node).await.ok()?;
-    (is_healthy(node) && cluster.pid(node) == process).then(|| entries(&dump, kind))
+    (is_healthy(node) && cluster.life(node) == process).then(|| entries(&dump, kind))
 }
 
 fn is_hit(node: &str, fault: &Fault) -> bool {

@@ -7,6 +7,7 @@ use crate::{
     history::trace::{Role, TraceEvent, TraceEventKind},
     store::RunDir,
     system::NodeStatus,
+    world::Life,
 };
 use serde::{
     Deserialize, Serialize,
@@ -29,7 +30,7 @@ pub(crate) struct RoleRecord<'a> {
 struct Known {
     kind: TraceEventKind,
     /// The process that gave it. The first answer of another process is a change, whatever the role.
-    pid: Option<u32>,
+    life: Option<Life>,
     asked: u64,
 }
 
@@ -55,23 +56,23 @@ impl<'a> RoleRecord<'a> {
         statuses: &[(String, io::Result<NodeStatus>)],
     ) -> io::Result<()> {
         for (node, status) in statuses {
-            let pid = cluster.pid(node);
-            let kind = match (pid, status) {
+            let life = cluster.life(node);
+            let kind = match (life, status) {
                 // Only a role ends a stop, so a node without roles would seem to stay down.
                 (None, _) => self.known.contains_key(node).then_some(TraceEventKind::Stop {}),
                 (_, Ok(status)) => role(status),
                 _ => None,
             };
             if let Some(kind) = kind {
-                self.write(node, pid, asked, TraceEvent { t, kind })?;
+                self.write(node, life, asked, TraceEvent { t, kind })?;
             }
         }
         Ok(())
     }
 
-    fn write(&mut self, node: &str, pid: Option<u32>, asked: u64, event: TraceEvent) -> io::Result<()> {
-        let before = self.known.insert(node.to_owned(), Known { kind: event.kind.clone(), pid, asked });
-        if before.as_ref().is_some_and(|before| before.kind == event.kind && before.pid == pid) {
+    fn write(&mut self, node: &str, life: Option<Life>, asked: u64, event: TraceEvent) -> io::Result<()> {
+        let before = self.known.insert(node.to_owned(), Known { kind: event.kind.clone(), life, asked });
+        if before.as_ref().is_some_and(|before| before.kind == event.kind && before.life == life) {
             return Ok(());
         }
         let line = Line { event: &event, since: before.map(|before| before.asked) };
@@ -155,12 +156,12 @@ mod tests {
         let run = RunDir::new(directory.path());
         fs::create_dir_all(run.node("n1")).expect("a directory");
         let mut record = RoleRecord::new(&run);
-        for (t, pid, name, term) in
+        for (t, number, name, term) in
             [(11, 7, "follower", 2), (21, 7, "follower", 2), (31, 7, "leader", 3), (41, 8, "leader", 3)]
         {
             let status = NodeStatus { role: name.to_owned(), term, ..NodeStatus::default() };
             let kind = role(&status).expect("a role");
-            record.write("n1", Some(pid), t - 1, TraceEvent { t, kind }).expect("a file");
+            record.write("n1", Some(Life { pid: 1, number }), t - 1, TraceEvent { t, kind }).expect("a file");
         }
         assert_eq!(
             fs::read_to_string(run.node_roles("n1")).expect("a file"),

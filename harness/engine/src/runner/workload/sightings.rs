@@ -28,7 +28,7 @@ pub(crate) async fn note(cluster: &Cluster, clock: Clock, log: &FaultLog<'_>, al
         .nodes()
         .iter()
         .filter(|node| !cluster.is_dependency(node))
-        .map(|node| (node, Tail::from_end(cluster.outputs(node)), cluster.pid(node)))
+        .map(|node| (node, Tail::from_end(cluster.outputs(node)), cluster.life(node)))
         .collect();
     let (mut leader, mut in_force, mut noted) = (None, Vec::new(), BTreeSet::new());
     let so_far = |node| {
@@ -40,8 +40,8 @@ pub(crate) async fn note(cluster: &Cluster, clock: Clock, log: &FaultLog<'_>, al
         if std::mem::replace(&mut in_force, log.in_force()) != in_force {
             noted.clear();
         }
-        for (node, output, last_pid) in &mut nodes {
-            let (pid, leads) = (cluster.pid(node), leader.as_ref() == Some(node));
+        for (node, output, last_life) in &mut nodes {
+            let (life, leads) = (cluster.life(node), leader.as_ref() == Some(node));
             let mut note = |event: Event, exact: &dyn Fn() -> Option<u64>| {
                 if all.len() < SIGHTINGS_MAX && noted.insert((*node, event.clone())) {
                     let time = exact().map_or_else(|| clock.now(), |time| time.saturating_sub(clock.epoch()));
@@ -70,7 +70,7 @@ pub(crate) async fn note(cluster: &Cluster, clock: Clock, log: &FaultLog<'_>, al
                     note(event, &|| Some(now.last));
                 }
             }
-            if std::mem::replace(last_pid, pid) != pid && pid.is_some() {
+            if std::mem::replace(last_life, life) != life && life.is_some() {
                 note(Event::Start, &|| None);
             }
             match before.as_ref().map(|before| (before == *node, leads)) {

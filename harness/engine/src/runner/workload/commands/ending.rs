@@ -15,6 +15,7 @@ use crate::{
     test::CommandKind::{self, Eventually, Finally, First},
     threads,
     verdict::{EndFacts, Manner, Rule, Stall, Topic, line_of_crashed_child},
+    world::Life,
 };
 use simulator::guest::{self, CrashKind, Deadlock};
 use std::{future::pending, process::ExitStatus, sync::atomic::Ordering::Relaxed, time::Duration};
@@ -63,7 +64,7 @@ struct CrashedChild {
 /// The facts about a node that change when a fault hits its programs.
 #[derive(Default)]
 pub(super) struct NodeState {
-    pub main: Option<u32>,
+    pub main: Option<Life>,
     terminations: u64,
     disk_errors: i64,
     is_damaged: bool,
@@ -77,7 +78,7 @@ impl CommandRunner<'_> {
         let cluster = self.cluster;
         let counts = cluster.disk(node).into_iter().flat_map(|disk| disk.counts());
         NodeState {
-            main: cluster.pid(node),
+            main: cluster.life(node),
             terminations: cluster.terminations(node),
             disk_errors: counts.filter(|(name, _)| name != "syncs_delayed").map(|(_, count)| count).sum(),
             is_damaged: cluster.has_damaged_data(node),
