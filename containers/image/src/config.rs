@@ -78,6 +78,7 @@ struct HealthCheck {
     timeout: u64,
     #[serde(rename = "startperiod")]
     start_period: u64,
+    #[serde(rename = "startinterval")]
     start_interval: u64,
     retries: u64,
 }

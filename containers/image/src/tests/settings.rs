@@ -77,13 +77,14 @@ fn accounts_come_from_the_files_of_the_image() {
 fn the_case_of_keys_matters_only_for_paths() {
     let usual = json!({
         "Env": ["A=b"], "WorkingDir": "/App", "Volumes": { "/Data": null }, "ExposedPorts": { "80": {} },
-        "Healthcheck": { "Test": ["CMD", "a"], "StartPeriod": 5_000_000 }, "StopSignal": "3",
+        "Healthcheck": { "Test": ["CMD", "a"], "StartPeriod": 5_000_000, "StartInterval": 2_000_000 }, "StopSignal": "3",
     });
     let odd = json!({
         "ENV": ["A=b"], "workingdir": "/App", "volumes": { "/Data": {} }, "exposedPorts": { "80": {} },
-        "HealthCheck": { "test": ["CMD", "a"], "startPeriod": 5_000_000, "Retries": null }, "stopSignal": "3",
+        "HealthCheck": { "test": ["CMD", "a"], "startPeriod": 5_000_000, "startinterval": 2_000_000, "Retries": null }, "stopSignal": "3",
     });
     assert_eq!(config(odd), config(usual.clone()));
+    assert_eq!(config(usual.clone()).health_start_interval_ms, Some(2));
     assert_eq!(config(usual).volumes, [Path::new("/Data")]);
 
     let layer = marked("found");
