@@ -75,3 +75,15 @@ fn a_search_names_what_its_role_leaves_out() {
         "{stored}"
     );
 }
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_fault_waits_for_a_node_that_is_not_exempt() {
+    let system = stack(&[("worker", IDLE, "ready = ['true']"), ("load", IDLE, "ready = ['true']\nexempt = true")])
+        .faults(&[
+            "nemesis = 'kill', nodes = ['n1'], start = '1s', duration = '1s'",
+            "nemesis = 'pause', target = 'one', start = '1500ms', duration = '1s'",
+        ]);
+    assert_says(&system, SCHEDULE, 0, &[]);
+    assert_eq!(nemeses_at("n1", &system.results()), ["kill", "pause"]);
+}

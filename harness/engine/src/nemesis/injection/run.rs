@@ -389,7 +389,8 @@ impl<'a> NemesisContext<'a> {
     ) -> Option<PlannedFault> {
         let mut planned = planned.clone();
         let length = planned.end_ns.saturating_sub(planned.start_ns);
-        while !self.cluster.nodes().iter().any(|node| is_victim(node)) {
+        let open = self.exemptions.open_to(planned.kind, self.cluster.nodes().to_vec());
+        while !open.iter().any(|node| is_victim(node)) {
             if !self.wait_until(self.now() + POLL_NS).await {
                 fault.evidence.note = format!("no node {lived} until the end");
                 return None;
