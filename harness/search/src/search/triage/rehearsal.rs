@@ -9,7 +9,7 @@ use super::{
 };
 use crate::{
     exit::{Exit, Failure},
-    search::{Identity, Observed, SavedTest, Search, ending::evidence_of},
+    search::{Identity, Observed, SavedTest, Search, budget::TRIAL_PARTS, ending::evidence_of},
     seed,
     series::{Outcome, Proposal, Series, Strategy},
     statistics::Rate,
@@ -147,7 +147,9 @@ impl Strategy for Rehearsal<'_, '_> {
         let candidate = &mut self.candidates[index];
         candidate.running -= 1;
         if outcome.is_interrupted() {
-            candidate.is_closed = true;
+            // The other tests of its finding would probably use up their time in the same way.
+            let number = candidate.number;
+            self.candidates.iter_mut().filter(|other| other.number == number).for_each(|other| other.is_closed = true);
         } else {
             let has_shown = shows(&candidate.draft.observed, proposal, outcome);
             candidate.form.failed.add(has_shown);
@@ -165,8 +167,9 @@ impl Strategy for Rehearsal<'_, '_> {
     }
 
     fn cpu_limit(&self, proposal: &Proposal) -> Option<Duration> {
-        // Without an end, nothing else would stop a simulation that makes no progress.
-        if proposal.test.deterministic && self.end.is_none() { Some(self.search.budget.total()) } else { None }
+        // Nodes may exchange messages without a pause, which takes almost no virtual time.
+        let limit = (self.search.cost(proposal) * TRIAL_PARTS).max(self.search.budget.total() / TRIAL_PARTS);
+        if proposal.test.deterministic { Some(limit) } else { None }
     }
 }
 
