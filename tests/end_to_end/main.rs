@@ -6,6 +6,7 @@ mod aiming;
 mod answers;
 mod applications;
 #[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
+mod as_before;
 mod assertions;
 mod bad_input;
 mod bench;

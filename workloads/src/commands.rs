@@ -23,6 +23,8 @@ use whitewater_model::{
 
 /// The time after which to look again for a command that may start, in ns.
 const RETRY_NS: u64 = 20_000_000;
+/// The starts of this time may come at once, or two if they are fewer. A longer pause after them would miss short faults.
+const BURST_NS: u64 = 500_000_000;
 /// The share of `anytime_` among the starts while a driver could start, too.
 const CHECKS: f64 = 0.25;
 
@@ -53,7 +55,8 @@ impl Workload for CommandFiles {
         Box::new(Starts {
             gap_ns,
             burst: 0,
-            next_burst_ns: 0,
+            burst_max: (BURST_NS / gap_ns.max(1)).max(2).min(test.concurrency as u64 / 2 + 1),
+            next_start_ns: 0,
             drivers,
             checks,
             running: Vec::new(),
@@ -112,20 +115,17 @@ struct Starts {
     slots: usize,
     /// The mean time between two starts.
     gap_ns: u64,
-    /// The number of commands that may start at once. Short ones would never overlap if they started evenly.
+    /// The number of further commands that may start at once. Short ones would never overlap if they started evenly.
     burst: u64,
-    next_burst_ns: u64,
+    burst_max: u64,
+    next_start_ns: u64,
     rng: Xoshiro256PlusPlus,
 }
 
 impl Generator for Starts {
     fn next(&mut self, now_ns: u64, _process: ProcessId) -> Next {
-        if self.burst == 0 {
-            if now_ns < self.next_burst_ns {
-                return Next::Wait(self.next_burst_ns);
-            }
-            self.burst = self.rng.random_range(1..=self.slots as u64 / 2 + 1);
-            self.next_burst_ns = now_ns.saturating_add(self.burst.saturating_mul(self.gap_ns));
+        if self.burst == 0 && now_ns < self.next_start_ns {
+            return Next::Wait(self.next_start_ns);
         }
         let running = |kinds| self.running.iter().filter(|name| CommandKind::is(name, kinds)).count();
         let (drivers, checks, is_exclusive) =
@@ -141,9 +141,19 @@ impl Generator for Starts {
             true => self.checks.left.pop(),
             false => self.drivers.left.pop_if(|_| may_drive),
         };
-        self.burst -= u64::from(name.is_some());
-        self.running.extend(name.clone());
-        name.map_or(Next::Wait(now_ns + RETRY_NS), |name| Next::Invoke(Invocation::new(&name, Value::Null)))
+        let Some(name) = name else {
+            // A start that has to wait would overlap with nothing.
+            self.burst = 0;
+            return Next::Wait(now_ns + RETRY_NS);
+        };
+        self.burst = match self.burst {
+            0 => self.rng.random_range(0..self.burst_max),
+            left => left - 1,
+        };
+        self.next_start_ns = self.next_start_ns.max(now_ns).saturating_add(self.gap_ns);
+        let start = Invocation::new(&name, Value::Null);
+        self.running.push(name);
+        Next::Invoke(start)
     }
 
     fn complete(&mut self, completion: &Event) {

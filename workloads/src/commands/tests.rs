@@ -42,3 +42,33 @@ fn each_command_runs_only_beside_those_that_its_name_allows() {
     assert_eq!(Vec::from_iter(pairs), ["aa", "ao", "ap", "as", "pp"]);
     assert_eq!(Vec::from_iter(runs), ["ao", "aps"]);
 }
+
+#[test]
+fn starts_keep_to_a_low_rate_and_only_parallel_ones_come_together() {
+    const SECOND: u64 = 1_000_000_000;
+    for (name, longest_pause) in [("serial_driver_a", SECOND), ("parallel_driver_a", 2 * SECOND)] {
+        let workload = CommandFiles(Commands { folder: "/".into(), names: vec![name.to_owned()] });
+        let mut generator =
+            workload.generator(&RunSpec::new(Test { rate: Some(1.0), concurrency: 10, ..Test::example() }));
+        let (mut now, mut starts, mut running) = (0, Vec::new(), Vec::new());
+        while now < 100 * SECOND {
+            match generator.next(now, 0) {
+                Next::Invoke(start) => {
+                    starts.push(now);
+                    running.push(start.f);
+                }
+                Next::Wait(until) => {
+                    now = until;
+                    for f in running.drain(..) {
+                        let (process, kind, value) = (Process::Client(0), EventType::Ok, Value::Null);
+                        let (error, found, node) = (None, None, None);
+                        generator.complete(&Event { index: 0, time: now, process, kind, f, value, error, found, node });
+                    }
+                }
+                Next::Done => unreachable!("drivers are repeated"),
+            }
+        }
+        assert!((100..=101).contains(&starts.len()), "{starts:?}");
+        assert_eq!(starts.windows(2).map(|pair| pair[1] - pair[0]).max(), Some(longest_pause), "{name}");
+    }
+}

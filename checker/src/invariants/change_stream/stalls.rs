@@ -28,11 +28,15 @@ pub fn of_workload(stream: &Stream<'_>, log: &Log<'_>, record: &Record, patience
         let periods = record.faults.iter().filter_map(Fault::period);
         let healed =
             periods.filter(|(start, _)| *start < last.operation.call_time).map(|(_, end)| end).fold(due, u64::max);
-        // After an outage, the next attempt of a retry with backoff may take as long again.
-        let since = healed.saturating_add(healed - due);
         // Only the record of a run has its nodes and all its faults.
-        if !record.nodes.is_empty() && patience.is_over(since, last.operation) {
-            return accuse([first, last], next);
+        if !record.nodes.is_empty() {
+            // After a fault, the watcher may only be late. The runner lets it go on, and judges that.
+            if record.faults.iter().filter_map(Fault::period).any(|(start, _)| start < last.operation.call_time) {
+                continue;
+            }
+            if patience.is_over(due, last.operation) {
+                return accuse([first, last], next);
+            }
         }
         waiting += u64::from(last.operation.call_time.saturating_sub(healed) > NOTICEABLE_NS);
     }

@@ -10,8 +10,8 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use serde_json::Value;
 use std::fmt;
 
-/// The harness writes keys with this prefix outside of the history.
-const OWN_KEYS: &str = "whitewater:";
+/// The harness writes keys with these prefixes outside of the history.
+const OWN_KEYS: [&str; 2] = ["whitewater:", "k999999999"];
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Change<'a> {
@@ -142,7 +142,7 @@ impl<'a> Watch<'a> {
 
 impl Change<'_> {
     pub fn is_of_harness(self) -> bool {
-        self.key.as_str().is_some_and(|key| key.starts_with(OWN_KEYS))
+        self.key.as_str().is_some_and(|key| OWN_KEYS.iter().any(|prefix| key.starts_with(prefix)))
     }
 }
 

@@ -1,7 +1,7 @@
 //! The workload and the faults share this state. Commands pause the faults, and faults wait for a command or raise the load.
 
 use super::{Cluster, restarts::Restarts};
-use crate::client::Client;
+use crate::{client::Client, history::ProcessId};
 use std::{
     collections::BTreeMap,
     io,
@@ -21,6 +21,9 @@ use tokio::{
 const WORK_WAIT: Duration = Duration::from_secs(1);
 /// How long a process may need to end after an error, and Whitewater to notice that.
 const EXIT_WAIT: Duration = Duration::from_secs(1);
+
+/// Clients with their processes, by their slots.
+pub(crate) type Kept = BTreeMap<u64, (ProcessId, Box<dyn Client>)>;
 
 #[derive(Default)]
 pub(crate) struct Activity {
@@ -44,8 +47,8 @@ pub(crate) struct Activity {
     pub branch_seed: OnceLock<u64>,
     pub extra_operations: Arc<ExtraOperations>,
     pub restarts: Arc<Restarts>,
-    /// The client programs that live on after errors, by their slots, from the end of the workload until its retries.
-    pub reused_clients: std::sync::Mutex<BTreeMap<u64, Box<dyn Client>>>,
+    /// The clients that go on after the final reads.
+    pub kept_clients: std::sync::Mutex<Kept>,
     /// The time of the last start of each node.
     pub(super) starts: std::sync::Mutex<BTreeMap<String, Instant>>,
     /// When the restart of another node has last waited for each node.

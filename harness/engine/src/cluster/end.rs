@@ -75,7 +75,10 @@ impl Cluster {
             (Rule::Completed, status.success() && self.may_be_job(&node) && self.state(&node) == ProcessState::Dead),
             (Rule::DiskError, self.has_disk_error(&node)),
         ];
-        let facts = EndFacts::new(Manner::of(status, guest::has_bad_access(pid), &last_output, rules), conditions);
+        let mut facts = EndFacts::new(Manner::of(status, guest::has_bad_access(pid), &last_output, rules), conditions);
+        let is_exposed =
+            matches!(facts.excuse(), Some(Rule::Announced | Rule::Supervised)) && self.may_feel_fault(begun);
+        facts.is_late = is_exposed && !status.success() && !self.may_feel_fault(noticed);
         NodeEnd { node, pid, child: None, begun, noticed, status: Some(status), last_output, facts }
     }
 

@@ -27,9 +27,9 @@ pub use check::shown::{never_succeeded, untested_operations};
 pub use clock::Clock;
 pub use error::RunError;
 pub use event::{Observer, Phase, Progress, RunEvent, SetupProgress};
-#[doc(hidden)]
-pub use recovery::service::KEY as PROBE_KEY;
 pub use recovery::service::wait_for_service;
+#[doc(hidden)]
+pub use recovery::service::{KEY as PROBE_KEY, PLAIN_KEY as PLAIN_PROBE_KEY};
 pub use setup::offered::offered;
 pub use setup::readiness::{NotUp, await_cluster};
 pub use setup::summary::{OR_MORE, summary};

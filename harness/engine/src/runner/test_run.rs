@@ -254,7 +254,7 @@ impl TestRun<'_> {
         let timed = if self.test.pacing.is_some() { &[] } else { plan.as_slice() };
         let log = FaultLog::new(self.watchers, &clients.history, self.run, clients.clock.epoch(), timed);
         let mut lived = Ok(());
-        if progress.not_recovered.is_none() {
+        if progress.not_recovered.is_empty() {
             let acted = Box::pin(unless_panic(self.act(&clients, &plan, &log, &mut progress)));
             tokio::select! {
                 biased;
@@ -270,7 +270,7 @@ impl TestRun<'_> {
             lived = lived.and(save(self.run.points(), &recording));
         }
         let lived = lived.and(clients.history.sync().map_err(|error| self.history_error(error)));
-        if lived.is_err() || progress.not_recovered.is_none() && progress.workload_end.is_none() {
+        if lived.is_err() || progress.not_recovered.is_empty() && progress.workload_end.is_none() {
             // The faults have not been returned, so take them from the log.
             progress.faults = log.known();
         }

@@ -9,6 +9,8 @@ use std::fmt;
 pub enum Ability {
     /// Transactions that only read do not stand for those that write. Without a node, a success at any node counts.
     Operation { function: String, only_reads: bool, node: Option<String> },
+    /// A client that stays subscribed to a stream of changes.
+    Watcher { node: Option<String> },
     /// A file of `--commands`, or a test that it reports. It has a node if it runs on one.
     Command { name: String, test: Option<String>, node: Option<String> },
     /// A fault that the system carries out itself: an action, or a change of the members.
@@ -20,8 +22,19 @@ impl Ability {
     pub fn key(&self) -> String {
         match self {
             Ability::Operation { function: name, .. } | Ability::Command { name, .. } => name.clone(),
+            Ability::Watcher { .. } => "watcher".to_owned(),
             Ability::Request { nemesis, action: Some(action), .. } => format!("{nemesis} {action}"),
             Ability::Request { nemesis, .. } => nemesis.clone(),
+        }
+    }
+
+    /// Returns whether the other is this one, or this operation at one node.
+    pub fn includes(&self, other: &Ability) -> bool {
+        match (self, other) {
+            (Ability::Operation { node: None, .. }, Ability::Operation { function, only_reads, .. }) => {
+                *self == Ability::Operation { function: function.clone(), only_reads: *only_reads, node: None }
+            }
+            _ => self == other,
         }
     }
 }
@@ -31,6 +44,8 @@ impl fmt::Display for Ability {
         match self {
             Ability::Operation { function, node: Some(node), .. } => write!(f, "the operation `{function}` at {node}"),
             Ability::Operation { function, .. } => write!(f, "the operation `{function}`"),
+            Ability::Watcher { node: Some(node) } => write!(f, "the watcher at {node}"),
+            Ability::Watcher { node: None } => f.write_str("a watcher"),
             Ability::Request { action: Some(action), .. } => write!(f, "the action {action}"),
             Ability::Request { nemesis, kind, .. } => write!(f, "the change `{nemesis} {kind}`"),
             Ability::Command { name, test, node } => {

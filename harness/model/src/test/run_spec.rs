@@ -12,7 +12,7 @@ use std::ops::{Deref, DerefMut};
 pub struct RunSpec {
     #[serde(flatten, skip_deserializing)]
     pub base: Test,
-    /// Set in a control run, which has to show whether these work again and again after its workload.
+    /// Set in a control run, which has to show how well these work after its workload.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub abilities_to_repeat: Vec<Ability>,
     /// Set in a replay for `explain`, which needs them even if the run is valid.

@@ -36,6 +36,9 @@ pub struct EndFacts {
     /// Whether a command has outlasted its timeout after a fault. A control run has to show whether it is meant to end.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_overdue: bool,
+    /// Whether it has failed when the time for recovery from the last fault was over. It might do so without faults, too.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_late: bool,
     /// The reason why the runner has killed a command that did not end.
     #[serde(skip)]
     pub stall: Option<Stall>,
@@ -65,7 +68,15 @@ impl FailedTest {
 impl EndFacts {
     pub fn new(manner: Manner, conditions: impl IntoIterator<Item = (Rule, bool)>) -> EndFacts {
         let conditions = conditions.into_iter().filter(|(_, holds)| *holds).map(|(rule, _)| rule).collect();
-        EndFacts { manner, conditions, is_overdue: false, stall: None, exit: None, failed_tests: Vec::new() }
+        EndFacts {
+            manner,
+            conditions,
+            is_overdue: false,
+            is_late: false,
+            stall: None,
+            exit: None,
+            failed_tests: Vec::new(),
+        }
     }
 
     /// Returns the rule that excuses the end. The runner asks this during the run, too, to restart a node and to write the

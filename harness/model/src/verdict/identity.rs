@@ -178,6 +178,7 @@ impl Identity {
                 Identity::WrongAnswer { class: WrongAnswer::Lost | WrongAnswer::Stale },
                 Identity::WrongAnswer { class: WrongAnswer::Missed },
             ) => true,
+            (Identity::Outage, Property { .. }) => other.was_outage(),
             _ => self == other,
         }
     }

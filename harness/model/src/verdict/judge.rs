@@ -67,8 +67,9 @@ fn decide(evidence: &Evidence) -> (Exit, Reason) {
         };
     }
     // A system that did not recover explains the other missed limits, and the checks that lack their final reads.
-    if let Some(recovery) = standing.iter().find(|it| it.checker == RECOVERY) {
-        return (Exit::Gate, Reason::new(recovery.sentence()));
+    let mut recoveries = standing.iter().filter(|it| it.checker == RECOVERY).map(|it| it.sentence());
+    if let Some(first) = recoveries.next() {
+        return (Exit::Gate, Reason::new(first).with(recoveries));
     }
     if let Some(gap) = gaps(evidence, Weight::Unknown).next() {
         let missed = standing.first().map(|limit| format!("a limit was missed, too: {}", limit.sentence()));

@@ -4,7 +4,8 @@
 //! | --- | --- | --- |
 //! | [`Accusation`] | that the system has violated a property, or missed a limit | the checker that found it |
 //! | [`End`] | in which [`Manner`] a program has failed, and for which [`Rule`]s the conditions held | the cluster, or the runner of commands |
-//! | [`Retry`] | whether something that had failed has worked again after the faults | the phase of recovery |
+//! | [`RecoveryFailure`] | in which way the system has not recovered | the phase of recovery |
+//! | [`Retry`] | whether a kind of request has done as well after the faults as before | the phase of recovery |
 //! | [`Gap`] | what the run has not shown | the step that skipped it, or could not decide |
 //! | [`Trouble`] | that Whitewater, the machine or the user's set-up has failed, and what that may have caused | the part that failed |
 //!
@@ -22,6 +23,8 @@ mod manner;
 mod reason;
 mod retry;
 mod rule;
+mod sample;
+mod shortfall;
 #[allow(clippy::disallowed_methods)]
 mod stored;
 mod topic;
@@ -39,6 +42,8 @@ pub use manner::{Manner, Stall};
 pub use reason::Reason;
 pub use retry::{Retry, RetryOutcome};
 pub use rule::Rule;
+pub use sample::Sample;
+pub use shortfall::{DamageAt, RecoveryFailure, Shortfall};
 pub use stored::save_subject;
 pub use topic::Topic;
 pub use trouble::{Harm, Trouble, TroubleKind};
@@ -71,6 +76,12 @@ pub struct Evidence {
     pub missing_module: Option<crate::launch::MissingModule>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub retries: Vec<Retry>,
+    /// The roles of which a node has exited as a one-off task does.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub completed_roles: Vec<String>,
+    /// The folder of a control run whose failures are among the accusations.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub control_run: Option<String>,
     pub gaps: Vec<Gap>,
     pub troubles: Vec<Trouble>,
     pub is_interrupted: bool,

@@ -1,28 +1,36 @@
-//! The verdict on the rule that what has worked must work again after the faults.
+//! The verdict on the rule that each kind of request must do as well after the faults as before them.
 
-use super::{Accusation, Evidence, Gap, GapKind, Identity, Topic, Weight};
-use crate::{symptom::RECOVERY, test::Ability};
+use super::{Accusation, Evidence, Gap, GapKind, Sample, Shortfall, Topic, Weight, sample::sum};
+use crate::{statistics::Rate, test::Ability};
 use serde::{Deserialize, Serialize};
 
-/// Something that had not worked again when the workload was over.
+/// How one kind of request has done after the faults.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Retry {
     pub ability: Ability,
     pub outcome: RetryOutcome,
     /// The error of its last failure.
     pub error: String,
+    /// The time of that failure, in ns since the start of the workload.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub time: Option<u64>,
+    /// The counts that decide. Without them, it has had a failure that it must never have without faults.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sample: Option<Sample>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum RetryOutcome {
     Worked,
-    /// It has failed until the time for recovery was over.
+    /// It still did worse when the time for recovery was over.
     Failed,
     /// The same, but it might do so without faults, too. A control run has to decide.
     Suspect,
-    /// It cannot be repeated without faults either.
+    /// It does no better in a control run.
     NotRepeatable,
+    /// It has failed more often than in a control run, but chance may explain that.
+    Undecided,
     /// A fault was not undone, so nothing is demanded.
     NotHealed,
     /// The workload has not come to it again, or too seldom.
@@ -36,12 +44,27 @@ pub enum RetryOutcome {
 }
 
 impl Retry {
+    pub fn new(ability: Ability, outcome: RetryOutcome, error: impl Into<String>) -> Retry {
+        Retry { ability, outcome, error: error.into(), time: None, sample: None }
+    }
+
+    /// Returns the counts in words, if some late tries have succeeded.
+    fn counts(&self) -> Option<String> {
+        let Sample { before, late } = self.sample?;
+        if late.shown == late.trials {
+            return None;
+        }
+        let words = |Rate { shown, trials }| format!("{shown} of {trials}");
+        Some(format!("{} tries failed, and {} without faults", words(late), words(before)))
+    }
+
     fn gap(&self) -> Option<Gap> {
         let kind = GapKind::Skipped { topic: Topic::NotWorkingAgain { key: self.ability.key() } };
         let (weight, reason) = match self.outcome {
             RetryOutcome::Worked | RetryOutcome::Failed => return None,
             RetryOutcome::Suspect => (Weight::ProvesNothing, "no control run has shown whether it has to"),
             RetryOutcome::NotRepeatable => (Weight::Remark, "it cannot be repeated without faults either"),
+            RetryOutcome::Undecided => (Weight::Remark, "its tries are too few to rule out chance"),
             RetryOutcome::NotHealed => (Weight::Remark, "a fault was not undone"),
             RetryOutcome::NotTried => (Weight::Remark, "it was tried too seldom"),
             RetryOutcome::Withheld => (Weight::Remark, "it was not repeated, so that the data stays as it was"),
@@ -51,15 +74,48 @@ impl Retry {
                 return Some(Gap::new(kind, Weight::Remark, sentence));
             }
         };
-        let sentence = format!("{} did not work at the end ({}), but {reason}", self.ability, self.error);
+        let Retry { ability, error, .. } = self;
+        let sentence = match self.counts() {
+            Some(counts) => format!("{ability} did not always work at the end ({counts}: {error}), but {reason}"),
+            None => format!("{ability} did not work at the end ({error}), but {reason}"),
+        };
         Some(Gap::new(kind, weight, sentence))
     }
 
     fn accusation(&self) -> Accusation {
-        let summary = format!("{} did not work again in the time for recovery: {}", self.ability, self.error);
-        let mut accusation = Accusation::not_recovered(summary);
-        accusation.origin.identity = Identity::Property { checker: RECOVERY.to_owned(), property: self.ability.key() };
-        accusation
+        let counts = self.counts().map(|counts| format!(" ({counts})")).unwrap_or_default();
+        let sentence = format!(
+            "{} did not work again in the time for recovery: {}{counts}; if it only needs longer, raise --recovery",
+            self.ability, self.error
+        );
+        Shortfall::Worse.failure_of(&self.ability.key(), sentence).accusation()
+    }
+
+    /// Returns this suspect as the retries of a control run decide it.
+    fn decided_by(mut self, control: &[Retry]) -> Retry {
+        let Some(own) = self.sample else {
+            self.outcome = match control.iter().find(|other| other.ability == self.ability) {
+                Some(other) if other.outcome == RetryOutcome::Worked => RetryOutcome::Failed,
+                Some(_) => RetryOutcome::NotRepeatable,
+                None => RetryOutcome::Suspect,
+            };
+            return self;
+        };
+        let alike = control.iter().filter(|other| self.ability.includes(&other.ability));
+        let sample = Sample { before: sum(alike.filter_map(|other| Some(other.sample?.as_control()))), late: own.late };
+        self.outcome = if sample.is_surely_worse() {
+            RetryOutcome::Failed
+        } else if sample.before.trials == 0 || !sample.is_tolerable() {
+            RetryOutcome::Undecided
+        } else if own.is_surely_worse() || own.late.shown == own.late.trials {
+            RetryOutcome::NotRepeatable
+        } else {
+            RetryOutcome::Worked
+        };
+        if sample.before.trials > 0 {
+            self.sample = Some(sample);
+        }
+        self
     }
 }
 
@@ -76,21 +132,15 @@ impl Evidence {
         self.retries.push(retry);
     }
 
-    pub fn retried(&self, outcome: RetryOutcome) -> Vec<Ability> {
-        self.retries.iter().filter(|it| it.outcome == outcome).map(|it| it.ability.clone()).collect()
-    }
-
-    /// Decides these suspects, of which a control run has repeated some. Returns the gaps that this closes.
-    pub fn decide_suspects(&mut self, suspects: &[Ability], repeated: &[Ability]) -> Vec<Gap> {
-        let decided = Vec::from_iter(self.retries.extract_if(.., |it| suspects.contains(&it.ability)));
-        let closed = Vec::from_iter(decided.iter().filter_map(Retry::gap));
+    /// Decides the suspects among these abilities by the retries of a control run.
+    pub fn decide_suspects(&mut self, abilities: &[Ability], control: &[Retry]) {
+        let is_open = |retry: &mut Retry| retry.outcome == RetryOutcome::Suspect && abilities.contains(&retry.ability);
+        let suspects = Vec::from_iter(self.retries.extract_if(.., is_open));
+        let closed = Vec::from_iter(suspects.iter().filter_map(Retry::gap));
         self.gaps.retain(|gap| !closed.contains(gap));
-        for retry in decided {
-            let is_repeatable = repeated.contains(&retry.ability);
-            let outcome = if is_repeatable { RetryOutcome::Failed } else { RetryOutcome::NotRepeatable };
-            self.add_retry(Retry { outcome, ..retry });
+        for suspect in suspects {
+            self.add_retry(suspect.decided_by(control));
         }
-        closed
     }
 }
 
@@ -108,15 +158,30 @@ mod tests {
         let suspects = [test("a"), test("b")];
         let mut open = Evidence::default();
         for ability in suspects.clone() {
-            open.add_retry(Retry { ability, outcome: RetryOutcome::Suspect, error: "closed".to_owned() });
+            open.add_retry(Retry::new(ability, RetryOutcome::Suspect, "closed"));
         }
         assert_eq!(judge(&open).exit, Exit::Nothing);
-        for (repeated, exit, named) in [(&suspects[..0], Exit::Valid, "test a"), (&suspects[1..], Exit::Gate, "test b")]
-        {
+        let (fails, works) = (RetryOutcome::Suspect, RetryOutcome::Worked);
+        for (second, exit, named) in [(fails, Exit::Valid, "test a"), (works, Exit::Gate, "test b")] {
             let mut evidence = open.clone();
-            evidence.decide_suspects(&suspects, repeated);
+            evidence.decide_suspects(&suspects, &[Retry::new(test("a"), fails, ""), Retry::new(test("b"), second, "")]);
             let judgement = judge(&evidence);
             assert!(judgement.exit == exit && judgement.reason.contains(named), "{judgement:?}");
         }
+    }
+
+    #[test]
+    fn a_control_run_supplies_the_tries_that_were_missing_before_the_first_fault() {
+        let with = |[early, late]: [(u32, u32); 2]| {
+            let rate = |(shown, trials)| Rate { shown, trials };
+            let sample = Some(Sample { before: rate(early), late: rate(late) });
+            Retry { sample, ..Retry::new(test("a"), RetryOutcome::Suspect, "") }
+        };
+        let decided = |own, control| with(own).decided_by(&[with(control)]).outcome;
+        let (short, long, often) = ((0, 5), (0, 500), (60, 200));
+        assert_eq!(decided([short, often], [long, (0, 200)]), RetryOutcome::Failed);
+        assert_eq!(decided([short, often], [(150, 500), often]), RetryOutcome::Worked);
+        assert_eq!(decided([long, often], [long, often]), RetryOutcome::NotRepeatable, "worse with time alone");
+        assert_eq!(decided([short, (3, 10)], [(0, 10), (0, 10)]), RetryOutcome::Undecided);
     }
 }

@@ -26,7 +26,7 @@ pub enum Rule {
     DiskError,
     /// The role of a node has a supervisor, and a fault may have caused its failure.
     Supervised,
-    /// A node without a health check and without a port has exited with 0. It may be a job that nothing marks as one.
+    /// A node without a health check and without a port has exited with 0. After a fault, a control run has to do so, too.
     Completed,
     /// A command has failed under a fault, and only with errors that `expected` lists.
     Expected,
@@ -93,7 +93,7 @@ impl Rule {
             Rule::Announced => "after a line that `stops` lists",
             Rule::DiskError => "after an error of its disk",
             Rule::Supervised => "under a supervisor",
-            Rule::Completed => "with 0 after a fault; set `job = true` if it runs once, and `ready` if it has to stay",
+            Rule::Completed => "with 0, as a one-off task does",
             Rule::Expected => "with an expected error",
             Rule::Retried => "when it was tried again after the last checks",
             Rule::Endless => "only when it was killed after the faults",
@@ -109,7 +109,7 @@ impl Rule {
     pub(super) fn weight(self) -> Option<Weight> {
         match self {
             Rule::Membership | Rule::DamagedFile | Rule::Announced | Rule::DiskError => Some(Weight::Warning),
-            Rule::Completed | Rule::ChildCrash | Rule::FinalStop => Some(Weight::Remark),
+            Rule::ChildCrash | Rule::FinalStop => Some(Weight::Remark),
             _ => None,
         }
     }

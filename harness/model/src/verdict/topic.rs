@@ -35,6 +35,7 @@ pub enum Topic {
     StillRestarting { role: String },
     SlowHealthCheck { role: String },
     RestartLoop { node: String },
+    EndAfterFault { node: String },
     UncheckedJob { role: String },
     RareHealthCheck { role: String },
     FailedHook { role: String, hook: String },
@@ -114,6 +115,7 @@ impl fmt::Display for Topic {
                 &format!("the health check of {} succeeded in the end, but was slow", role_name(role))
             }
             Topic::RestartLoop { node } => &format!("node {node} keeps exiting with 0 after the faults"),
+            Topic::EndAfterFault { node } => &format!("node {node} exited with 0 after a fault, and stayed down"),
             Topic::UncheckedJob { role } => &format!(
                 "{} counts as a job, because it exited with 0 before the health check of its image succeeded",
                 role_name(role)

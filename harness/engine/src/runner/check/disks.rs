@@ -155,7 +155,7 @@ fn harmful_refusal(node: &String, cluster: &Cluster, facts: &Facts) -> Option<Tr
 /// programs do. A refusal during the first start has the time 0.
 fn has_failed_from(refused: u64, node: &String, cluster: &Cluster, facts: &Facts) -> bool {
     let end = facts.crashes().iter().filter(|exit| exit.node == *node).map(|exit| facts.clock.time(exit.noticed)).min();
-    let (has_failed, end) = (end.is_some() || facts.progress.not_recovered.is_some(), end.unwrap_or(u64::MAX));
+    let (has_failed, end) = (end.is_some() || !facts.progress.not_recovered.is_empty(), end.unwrap_or(u64::MAX));
     if end < refused {
         return false;
     }

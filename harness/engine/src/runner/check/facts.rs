@@ -17,7 +17,7 @@ use crate::{
     store::{Recorded, RunDir},
     system::{Audit, LogRules, Profile},
     test::RunSpec,
-    verdict::{Gap, Judged, Retry, Trouble},
+    verdict::{Gap, Judged, RecoveryFailure, Retry, Trouble},
     world::UnexpectedExit,
 };
 
@@ -39,9 +39,10 @@ pub(crate) struct Progress {
     /// The end of the workload phase, in ns since its start.
     pub(crate) workload_end: Option<u64>,
     pub(crate) load: Load,
-    pub(crate) not_recovered: Option<String>,
+    pub(crate) not_recovered: Vec<RecoveryFailure>,
     pub(crate) gaps: Vec<Gap>,
     pub(crate) retries: Vec<Retry>,
+    pub(crate) completed_roles: Vec<String>,
     pub(crate) aftermath: Option<Aftermath>,
     pub(crate) early_stop: Option<EarlyStop>,
     pub(crate) digests: Digests,

@@ -11,7 +11,7 @@ use crate::{
     runner::workload::{actors::kind_of, early, roles::ReportedElections, traces::Traces},
     store::RunDir,
     test::{Commands, HEALTH, Test},
-    verdict::{Accusation, Evidence, INTEGRITY, Judged, LOGS, NETWORK, OWN_CHECK, PROCESSES, RECORD},
+    verdict::{Evidence, INTEGRITY, Judged, LOGS, NETWORK, OWN_CHECK, PROCESSES, RECORD, RecoveryFailure},
     workload::Workload,
 };
 use std::{collections::BTreeMap, time::Duration};
@@ -105,7 +105,8 @@ fn record(facts: &mut Facts) -> (Record, CheckResult) {
 /// Returns what was known before any checker ran.
 fn evidence_of_phases(facts: &Facts) -> Evidence {
     Evidence {
-        accusations: Vec::from_iter(facts.progress.not_recovered.clone().map(Accusation::not_recovered)),
+        accusations: facts.progress.not_recovered.iter().map(RecoveryFailure::accusation).collect(),
+        completed_roles: facts.progress.completed_roles.clone(),
         gaps: facts.progress.gaps.clone(),
         troubles: facts.troubles.clone(),
         failed_start: facts.failed_start.as_ref().map(|(time, _)| *time),

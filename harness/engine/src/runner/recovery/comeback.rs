@@ -1,6 +1,7 @@
 //! Checks that a cluster has come back whole after the faults: each node is ready, and all acknowledged data can be read.
 
 use super::{
+    damage,
     final_reads::{FinalReads, Reader, Sessions, Unanswered, acknowledged, keys},
     pacing::Pacing,
 };
@@ -13,7 +14,7 @@ use crate::{
     mask::plain,
     runner::{Clients, check::fail_over::Leaders, workload::clients::told},
     span::Span,
-    verdict::Rule,
+    verdict::{Gap, RecoveryFailure, Rule, Shortfall, Topic, Weight},
     world::{ProcessState, WorldError},
 };
 use std::{
@@ -29,38 +30,39 @@ const STEADY: Duration = Duration::from_secs(5);
 /// The number of keys that a sentence lists.
 const KEYS_MAX: usize = 3;
 
-/// Sentences that name the nodes and keys that the final reads could not read.
+/// The nodes and keys that the final reads could not read.
 #[derive(Debug, Default)]
 pub(crate) struct Shortfalls {
     /// Those that fail the recovery limit.
-    pub failures: Vec<String>,
+    pub failures: Vec<RecoveryFailure>,
     /// Those that a correct system may have, too.
     pub remarks: Vec<String>,
 }
 
-/// Waits until each of these nodes is ready, and returns a sentence for each that is not. A node whose data a fault has
-/// destroyed need not be. `healing` is the time at which the faults began to be healed.
-pub(crate) async fn await_nodes(cluster: &Cluster, nodes: &[String], healing: Instant) -> Vec<String> {
+/// Waits until each of these nodes is ready, and returns a failure for each that is not. `healing` is the time at which the
+/// faults began to be healed.
+pub(crate) async fn await_nodes(cluster: &Cluster, nodes: &[String], healing: Instant) -> Vec<RecoveryFailure> {
     let limit = Duration::from_millis(cluster.test().recovery_ms);
     // A node may have been started only now. And one slow answer must not count as none.
     let left = (limit + 2 * cluster.start_time()).saturating_sub(healing.elapsed()).max(3 * cluster.status_timeout());
-    let missing = nodes.iter().filter(|node| !cluster.has_damaged_data(node)).map(|node| async move {
-        let why = match cluster.wait_answering(node, left).await {
-            Ok(_) => await_steady(cluster, node, STEADY, left).await.err()?,
-            Err(WorldError::NotAnswering { error, .. } | WorldError::NotReady { error, .. }) => error.to_string(),
-            Err(_) => format!("it is {}", cluster.state(node)),
-        };
-        Some(not_back(cluster, node, &why))
-    });
+    let missing =
+        nodes.iter().filter(|node| !damage::excuses(cluster, Shortfall::NotBack, node)).map(|node| async move {
+            let why = match cluster.wait_answering(node, left).await {
+                Ok(_) => return await_steady(cluster, node, STEADY, left).await.err(),
+                Err(WorldError::NotAnswering { error, .. } | WorldError::NotReady { error, .. }) => error.to_string(),
+                Err(_) => format!("it is {}", cluster.state(node)),
+            };
+            Some(not_back(cluster, Shortfall::NotBack, node, &why))
+        });
     join_all(missing).await.into_iter().flatten().collect()
 }
 
 /// Waits until a supervised node has stopped failing. One that gets ready between its exits would otherwise pass for recovered.
-async fn await_steady(cluster: &Cluster, node: &str, steady: Duration, limit: Duration) -> Result<(), String> {
+async fn await_steady(cluster: &Cluster, node: &str, steady: Duration, limit: Duration) -> Result<(), RecoveryFailure> {
     let deadline = cluster.now() + limit;
     while let Some(last) = supervised_failures(cluster, node).pop().filter(|it| it.noticed + steady > cluster.now()) {
         if last.begun > deadline {
-            return Err(keeps_failing(&last));
+            return Err(not_back(cluster, Shortfall::KeepsFailing, node, &keeps_failing(&last)));
         }
         cluster.sleep_until(last.noticed + steady).await;
     }
@@ -68,14 +70,24 @@ async fn await_steady(cluster: &Cluster, node: &str, steady: Duration, limit: Du
 }
 
 /// Waits until each supervised node has run for the time for recovery since its last failure, because it may fail only now and
-/// then. Returns a sentence for each that has not.
-pub(crate) async fn watch_supervised(cluster: &Cluster, nodes: &[String]) -> Vec<String> {
+/// then. Returns a failure for each that has not.
+pub(crate) async fn watch_supervised(cluster: &Cluster, nodes: &[String]) -> Vec<RecoveryFailure> {
     let limit = Duration::from_millis(cluster.test().recovery_ms);
-    let failing = nodes.iter().filter(|node| !cluster.has_damaged_data(node)).map(|node| async move {
-        let why = await_steady(cluster, node, limit, limit).await.err()?;
-        Some(not_back(cluster, node, &why))
-    });
-    join_all(failing).await.into_iter().flatten().collect()
+    let watched = nodes.iter().filter(|node| !damage::excuses(cluster, Shortfall::KeepsFailing, node));
+    let steady = join_all(watched.map(|node| await_steady(cluster, node, limit, limit))).await;
+    steady.into_iter().filter_map(Result::err).collect()
+}
+
+/// Returns a gap for each node that has exited as a one-off task does, but only after a fault. A worker that gives up looks the
+/// same, so a control run decides.
+pub(super) fn ended_after_faults(cluster: &Cluster, is_healed: bool) -> Vec<Gap> {
+    let mut gaps = Vec::new();
+    for end in cluster.node_ends().iter().filter(|end| end.facts.excuse() == Some(Rule::Completed)) {
+        let is_excused = !is_healed || damage::excuses(cluster, Shortfall::GaveUp, &end.node);
+        let weight = if is_excused { Weight::Remark } else { Weight::ProvesNothing };
+        gaps.push(Gap { weight, ..Gap::skipped(Topic::EndAfterFault { node: end.node.clone() }, "") });
+    }
+    gaps
 }
 
 fn supervised_failures(cluster: &Cluster, node: &str) -> Vec<NodeEnd> {
@@ -90,10 +102,15 @@ fn keeps_failing(last: &NodeEnd) -> String {
     format!("it keeps failing, and its last line was `{}`", plain(said))
 }
 
-fn not_back(cluster: &Cluster, node: &str, why: &str) -> String {
-    let limit = Duration::from_millis(cluster.test().recovery_ms);
-    let option = if cluster.test().conventions().has_recovery_option { " (--recovery)" } else { "" };
-    format!("node {node} did not come back within {} after the faults{option}: {why}", Span(limit))
+fn not_back(cluster: &Cluster, shortfall: Shortfall, node: &str, why: &str) -> RecoveryFailure {
+    let limit = Span(Duration::from_millis(cluster.test().recovery_ms));
+    let sentence = format!("node {node} did not come back within {limit} after the faults{}: {why}", option(cluster));
+    shortfall.failure_of(cluster.test().role_name(node), sentence)
+}
+
+/// Returns the words that name the option for the time for recovery, if the command has one.
+pub(super) fn option(cluster: &Cluster) -> &'static str {
+    if cluster.test().conventions().has_recovery_option { " (--recovery)" } else { "" }
 }
 
 /// Runs the final reads at the homes of these clients, with the processes from `first` on. Further rounds follow as long
@@ -134,7 +151,8 @@ pub(crate) async fn read_finally(
         first = round.next_process();
         let (further, backlogs) = further_reads(clients, workload_end).await?;
         let Some(pause) = pacing.next_pause(backlogs.iter().map(|backlog| backlog.progress).sum()) else {
-            shortfalls.failures.extend(backlogs.into_iter().filter_map(|backlog| backlog.failure));
+            let sentences = backlogs.into_iter().filter_map(|backlog| backlog.failure);
+            shortfalls.failures.extend(sentences.map(|sentence| Shortfall::Backlog.failure(sentence)));
             break;
         };
         if further.is_empty() || timeout(pause, told(stop)).await.is_ok() {
@@ -163,7 +181,9 @@ impl Shortfalls {
         let error = unanswered.iter().map(|left| left.error.as_str()).find(|error| !error.is_empty());
         let (what, error) = (listed(&lost), error.unwrap_or("no node was left to ask"));
         let sentence = format!("acknowledged data could not be read again: no node answered for {what}: {error}");
-        self.failures.extend((!lost.is_empty()).then_some(sentence));
+        if !lost.is_empty() {
+            self.failures.push(Shortfall::Unreadable.failure(sentence));
+        }
     }
 
     /// Notes the reads that one node has not answered, although others have.
@@ -188,8 +208,11 @@ impl Shortfalls {
             _ if is_partial => format!("node {node} answered no final read of {keys}: {error}"),
             _ => format!("node {node} served before, and refused all final reads: {error}"),
         };
-        let is_due = must_all_answer(cluster, rounds) && !cluster.has_damaged_data(node);
-        if is_due { &mut self.failures } else { &mut self.remarks }.push(sentence);
+        if must_all_answer(cluster, rounds) && !damage::excuses(cluster, Shortfall::RefusedReads, node) {
+            self.failures.push(Shortfall::RefusedReads.failure_of(cluster.test().role_name(node), sentence));
+        } else {
+            self.remarks.push(sentence);
+        }
     }
 }
 

@@ -1,13 +1,13 @@
 //! Finds nodes that never catch up after the faults. A majority serves without them, so no client notices, but the cluster
 //! would not survive another fault.
 
-use super::service::wait_for_service;
+use super::{damage, service::wait_for_service};
 use crate::{
     client::{Endpoint, OperationKind},
     cluster::Cluster,
     net::{Distribution, Rule},
     span::Span,
-    verdict::{Gap, Topic},
+    verdict::{Gap, RecoveryFailure, Shortfall, Topic},
 };
 use std::{
     collections::BTreeMap,
@@ -32,9 +32,14 @@ struct Progress {
     asked: i64,
 }
 
-/// Waits until each node has the entries that are committed by now. Returns a sentence for each one that comes no closer,
+/// Waits until each node has the entries that are committed by now. Returns a failure for each one that comes no closer,
 /// although the cluster serves. Adds a remark on the nodes that it cannot check.
-pub(crate) async fn find(cluster: &Cluster, kind: OperationKind, is_healed: bool, gaps: &mut Vec<Gap>) -> Vec<String> {
+pub(crate) async fn find(
+    cluster: &Cluster,
+    kind: OperationKind,
+    is_healed: bool,
+    gaps: &mut Vec<Gap>,
+) -> Vec<RecoveryFailure> {
     let test = cluster.test();
     let has_messages = cluster.monitor().is_some_and(|monitor| monitor.checker().role(0).is_some());
     if !(test.has_probes() && test.demands_service() && (has_messages || cluster.profile().reports_applied)) {
@@ -44,7 +49,7 @@ pub(crate) async fn find(cluster: &Cluster, kind: OperationKind, is_healed: bool
         return Vec::new();
     }
     let mut members = test.first_nodes();
-    members.retain(|node| !cluster.has_damaged_data(node));
+    members.retain(|node| !damage::excuses(cluster, Shortfall::Behind, node));
     let mut shown = progress(cluster).await;
     if cluster.profile().reports_applied && members.iter().any(|node| !shown.contains_key(node)) {
         cluster.sleep(PAUSES[1]).await;
@@ -72,13 +77,13 @@ async fn await_all(
     kind: OperationKind,
     mut behind: BTreeMap<String, Progress>,
     gaps: &mut Vec<Gap>,
-) -> Vec<String> {
+) -> Vec<RecoveryFailure> {
     let test = cluster.test();
     let [timeout, recovery] = [test.operation_timeout_ms, test.recovery_ms].map(Duration::from_millis);
     let (patience, nodes) = (recovery.max(PATIENCE_MIN), Arc::<[Endpoint]>::from(cluster.client_endpoints()));
     let (mut since, mut pause) = (Instant::now(), PAUSES[0]);
     loop {
-        behind.retain(|node, it| it.own < it.committed && !cluster.has_damaged_data(node));
+        behind.retain(|node, it| it.own < it.committed && !damage::excuses(cluster, Shortfall::Behind, node));
         if behind.is_empty() || since.elapsed() > patience {
             break;
         }
@@ -88,7 +93,8 @@ async fn await_all(
         if pause == PAUSES[1]
             && let Err(error) = wait_for_service(cluster.system(), kind, &nodes, nodes.len(), timeout, patience).await
         {
-            return vec![format!("the cluster served, and then did not for {}: {error}", Span(patience))];
+            let sentence = format!("the cluster served, and then did not for {} (--recovery): {error}", Span(patience));
+            return vec![Shortfall::NotServing.failure(sentence)];
         }
         let now = progress(cluster).await;
         // Messages may cease to show that a node is a member, whereas a single status may only be late.
@@ -104,13 +110,14 @@ async fn await_all(
             }
         }
     }
-    let sentence = |(node, Progress { committed, own, .. })| {
-        format!(
+    let failure = |(node, Progress { committed, own, .. }): (String, Progress)| {
+        let sentence = format!(
             "node {node} did not catch up after the faults: it stayed at entry {own} of {committed} for {}, while the others served (--recovery)",
             Span(patience)
-        )
+        );
+        Shortfall::Behind.failure_of(test.role_name(&node), sentence)
     };
-    behind.into_iter().map(sentence).collect()
+    behind.into_iter().map(failure).collect()
 }
 
 /// Returns the progress of each node whose status or messages show it.

@@ -1,14 +1,16 @@
-//! The phase of a run after the faults: the cluster has to serve again, and to show its data.
+//! The phase of a run after the faults: the cluster has to serve again, to show its data, and to work as well as before.
 
 pub(super) mod comeback;
+mod damage;
 pub(super) mod digests;
 pub(super) mod final_reads;
 mod health;
 pub(super) mod laggards;
+pub(super) mod measure;
 mod pacing;
 pub(super) mod replicas;
+mod requests;
 mod restart_loop;
-pub(super) mod retry;
 pub(super) mod service;
 
 use super::{
@@ -17,113 +19,65 @@ use super::{
 };
 use crate::{
     checker::{Aftermath, CheckResult, Rounds},
-    history::{Fault, Outcome},
+    cluster::activity::Kept,
+    generator::Generator,
+    history::{Fault, Outcome, ProcessId},
+    lock,
     runner::{
         Clients, Phase, RunError,
         check::facts::Progress,
         workload::{
-            actors::{Core, Ending},
+            actors::{Core, Ending, Resumption},
             clients::told,
         },
     },
-    verdict::{Gap, GapKind, Topic, Weight},
+    verdict::{Gap, GapKind, RecoveryFailure, RetryOutcome, Shortfall, Topic, Weight},
 };
-use retry::requests::is_open_change;
+use measure::{Calm, Measure};
+use requests::is_open_change;
 use service::{NotServed, await_service};
-use std::time::Duration;
+use std::{
+    mem,
+    pin::pin,
+    sync::Arc,
+    time::{Duration, Instant},
+};
+use tokio::{sync::watch, time::timeout};
 
 impl TestRun<'_> {
     pub(crate) async fn recover(
         &self,
-        clients: &Clients,
+        clients: &Arc<Clients>,
         worked: Worked,
         progress: &mut Progress,
     ) -> Result<(), RunError> {
         let Worked { mut generator, next_process, core, healing } = worked;
-        let core = &self.core(core.unwrap_or_else(|| self.certain_members(progress)));
-        let served = self.await_core(core).await;
-        let mut failures = Vec::from_iter(served.clone().err().map(|error| error.sentence));
-        let is_unhealthy = tokio::select! {
-            biased;
-            () = told(&self.interrupt) => false,
-            is_accused = Box::pin(health::check(self.cluster, &core.names, clients.clock, progress)) => is_accused,
-        };
-        if is_unhealthy {
+        let core = self.core(core.unwrap_or_else(|| self.certain_members(progress)));
+        let kept = mem::take(&mut *lock(&self.cluster.activity.kept_clients));
+        let served = Ok(Duration::ZERO);
+        let mut recovery = Recovery { run: self, clients, progress, core, kept, served, failures: Vec::new() };
+
+        recovery.await_service().await;
+        if !recovery.await_health().await {
             // The later checks would fail for the same reason.
-            progress.aftermath = Some(self.aftermath(core, served.as_ref().ok()));
+            recovery.failures.clear();
+            recovery.conclude();
             return Ok(());
         }
-        if !self.test.checks_only_health() {
-            tokio::select! {
-                biased;
-                () = told(&self.interrupt) => {}
-                missing = comeback::await_nodes(self.cluster, &core.names, healing) => failures.extend(missing),
-            }
-        }
-        let answers = served.as_ref().err().is_none_or(|error| error.outcome == Some(Outcome::Ok));
-        let ending = Ending {
-            clients,
-            generator: &mut *generator,
-            next_process,
-            core,
-            has_recovered: failures.is_empty(),
-            answers,
-        };
-        let unfinished = self.actors.finish(ending).await?;
-        failures.extend(unfinished.failures);
-        progress.gaps.extend(unfinished.gaps);
-        let is_healed = progress.faults.iter().all(|fault| fault.started.is_none() || fault.healed.is_some());
-        if failures.is_empty() {
-            tokio::select! {
-                biased;
-                () = told(&self.interrupt) => {}
-                behind = laggards::find(self.cluster, self.workload.kind(), is_healed, &mut progress.gaps) => failures = behind,
-            }
-        }
-        if failures.is_empty() {
-            let comparison = tokio::select! {
-                biased;
-                () = told(&self.interrupt) => Default::default(),
-                comparison = replicas::compare(self.cluster, clients, &progress.digests, is_healed) => comparison,
-            };
-            progress.replicas = comparison.result;
-            progress.gaps.extend(comparison.gap);
-            failures.extend(comparison.failure);
-        }
-        progress.gaps.extend(replicas::unread_servers(self.cluster));
-        progress.gaps.extend(self.audit_finally(&core.names).await);
-        progress.own_check = self.own_check(clients, served.is_ok() && failures.is_empty()).await?;
-        if failures.is_empty() {
-            tokio::select! {
-                biased;
-                () = told(&self.interrupt) => {}
-                retried = Box::pin(self.retry(clients, generator, &progress.faults)) => progress.retries = retried?,
-            }
-        }
-        if failures.is_empty() {
-            tokio::select! {
-                biased;
-                () = told(&self.interrupt) => {}
-                failing = comeback::watch_supervised(self.cluster, &core.names) => failures = failing,
-            }
-        }
-        progress.aftermath = Some(self.aftermath(core, served.as_ref().ok()));
-        let compares_nodes = self.workload.checkers().iter().any(|checker| checker.rounds() == Rounds::UntilNodesAgree);
-        if !self.test.demands_service() && !compares_nodes {
-            let remark = |sentence| Gap::remark(GapKind::Operations, sentence, false);
-            progress.gaps.extend(failures.drain(..).map(remark));
-        }
-        progress.not_recovered = (!failures.is_empty()).then(|| failures.join("; "));
+        recovery.await_nodes(healing).await;
+        recovery.check_finally(&mut *generator, next_process).await?;
+        recovery.await_laggards().await;
+        recovery.compare_replicas().await;
+        recovery.audit().await?;
+        Box::pin(recovery.measure(generator)).await?;
+        recovery.watch_supervised().await;
+        recovery.conclude();
         Ok(())
     }
 
-    /// Returns the time since which none of these faults is in force, unless one is not shown to be undone.
-    fn last_heal<'f>(&self, faults: impl IntoIterator<Item = &'f Fault>) -> Option<u64> {
-        if self.cluster.nodes().iter().any(|node| self.cluster.has_damaged_data(node)) {
-            return None;
-        }
-        let mut begun = faults.into_iter().filter(|fault| fault.started.is_some());
-        begun.try_fold(0, |last, fault| Some(fault.healed?.max(last)))
+    /// Returns whether each of these faults is shown to be undone, so that all requests have to work again.
+    fn are_undone<'f>(&self, faults: impl IntoIterator<Item = &'f Fault>) -> bool {
+        !damage::excuses_all(self.cluster, Shortfall::Worse) && are_healed(faults)
     }
 
     /// Returns all nodes but those that Whitewater may have removed. Such a node rightly refuses clients.
@@ -141,17 +95,6 @@ impl TestRun<'_> {
         nodes.sort_by_key(|node| !names.contains(&node.name));
         let homes = nodes.iter().filter(|node| names.contains(&node.name)).count();
         Core { names, nodes: nodes.into(), homes }
-    }
-
-    /// Returns the final state of the cluster.
-    fn aftermath(&self, core: &Core, served: Option<&Duration>) -> Aftermath {
-        let others = self.cluster.nodes().iter().filter(|node| !core.names.contains(node));
-        Aftermath {
-            core: core.names.clone(),
-            served_after_ms: served.map(|time| time.as_millis() as u64),
-            others: others.map(|node| (node.clone(), self.cluster.state(node))).collect(),
-            links_cut: self.cluster.links().links_cut(),
-        }
     }
 
     /// Waits until the healed part of the cluster serves, and returns how long that took.
@@ -176,7 +119,8 @@ impl TestRun<'_> {
                     healed if healed == all => "cluster".to_owned(),
                     _ => format!("healed majority, {},", core.names.join(" ")),
                 };
-                let sentence = format!("the {healed} did not serve again within {limit}: {}", error.sentence);
+                let option = comeback::option(self.cluster);
+                let sentence = format!("the {healed} did not serve again within {limit}{option}: {}", error.sentence);
                 NotServed { sentence, ..error }
             }),
             // After an interruption, the wait continues for at most this time. A second one ends the whole program
@@ -186,22 +130,172 @@ impl TestRun<'_> {
             }
         }
     }
+}
 
-    /// Runs the system's own check, if it has one. A cluster that has not recovered would fail it for that reason alone.
-    async fn own_check(&self, clients: &Clients, has_recovered: bool) -> Result<Option<CheckResult>, RunError> {
-        let first = self.cluster.spec(&self.cluster.nodes()[0]);
-        let Some(check) = self.system.capabilities().inspector.own_check(first, &self.run.history()) else {
-            return Ok(None);
+fn are_healed<'f>(faults: impl IntoIterator<Item = &'f Fault>) -> bool {
+    faults.into_iter().all(|fault| fault.started.is_none() || fault.healed.is_some())
+}
+
+async fn unless_interrupted<T>(interrupt: &watch::Receiver<bool>, step: impl Future<Output = T>) -> Option<T> {
+    tokio::select! {
+        biased;
+        () = told(interrupt) => None,
+        result = Box::pin(step) => Some(result),
+    }
+}
+
+/// The state that the steps share. A step that needs a recovered cluster does nothing after a failure.
+struct Recovery<'a> {
+    run: &'a TestRun<'a>,
+    clients: &'a Arc<Clients>,
+    progress: &'a mut Progress,
+    core: Core,
+    kept: Kept,
+    served: Result<Duration, NotServed>,
+    failures: Vec<RecoveryFailure>,
+}
+
+impl Recovery<'_> {
+    async fn await_service(&mut self) {
+        let mut served = pin!(self.run.await_core(&self.core));
+        self.served = match timeout(Duration::from_millis(self.run.test.recovery_ms) / 2, &mut served).await {
+            Ok(served) => served,
+            Err(_) => {
+                // The idle clients may hold all connections that the server allows.
+                self.clients.dismiss_unneeded(&mut self.kept);
+                served.await
+            }
         };
-        let skipped = |why: &str| CheckResult::not_judged(format!("the check did not run: {why}"));
-        if !has_recovered {
-            return Ok(Some(skipped("the cluster had not recovered")));
+        if let Err(error) = &self.served {
+            self.failures.push(Shortfall::NotServing.failure(error.sentence.clone()));
         }
-        clients.history.flush().map_err(|error| self.history_error(error))?;
-        Ok(Some(tokio::select! {
-            biased;
-            () = told(&self.interrupt) => skipped("the test was interrupted"),
-            result = check => result,
-        }))
+    }
+
+    /// Returns false if a node is accused of staying unhealthy.
+    async fn await_health(&mut self) -> bool {
+        let check = health::check(self.run.cluster, &self.core.names, self.clients.clock, self.progress);
+        unless_interrupted(&self.run.interrupt, check).await != Some(true)
+    }
+
+    async fn await_nodes(&mut self, healing: Instant) {
+        if self.run.test.checks_only_health() {
+            return;
+        }
+        let missing = comeback::await_nodes(self.run.cluster, &self.core.names, healing);
+        let mut missing = unless_interrupted(&self.run.interrupt, missing).await.unwrap_or_default();
+        // Without a majority, the outage is no bug of its own.
+        if 2 * missing.len() >= self.core.names.len()
+            && let Some(first) = missing.first_mut()
+            && let Some(outage) = self.failures.pop()
+        {
+            first.sentence = format!("{}; {}", outage.sentence, first.sentence);
+        }
+        self.failures.extend(missing);
+    }
+
+    /// Runs the final reads, or the commands that check.
+    async fn check_finally(&mut self, generator: &mut dyn Generator, next_process: ProcessId) -> Result<(), RunError> {
+        let answers = self.served.as_ref().err().is_none_or(|error| error.outcome == Some(Outcome::Ok));
+        let has_recovered = self.failures.is_empty();
+        let ending =
+            Ending { clients: self.clients, generator, next_process, core: &self.core, has_recovered, answers };
+        let unfinished = self.run.actors.finish(ending).await?;
+        self.failures.extend(unfinished.failures);
+        self.progress.gaps.extend(unfinished.gaps);
+        Ok(())
+    }
+
+    async fn await_laggards(&mut self) {
+        if self.failures.is_empty() {
+            let is_healed = are_healed(&self.progress.faults);
+            let behind = laggards::find(self.run.cluster, self.run.workload.kind(), is_healed, &mut self.progress.gaps);
+            self.failures = unless_interrupted(&self.run.interrupt, behind).await.unwrap_or_default();
+        }
+    }
+
+    async fn compare_replicas(&mut self) {
+        if self.failures.is_empty() {
+            let is_healed = are_healed(&self.progress.faults);
+            let comparison = replicas::compare(self.run.cluster, self.clients, &self.progress.digests, is_healed);
+            let comparison = unless_interrupted(&self.run.interrupt, comparison).await.unwrap_or_default();
+            self.progress.replicas = comparison.result;
+            self.progress.gaps.extend(comparison.gap);
+            self.failures.extend(comparison.failure);
+        }
+        self.progress.gaps.extend(replicas::unread_servers(self.run.cluster));
+    }
+
+    /// Runs the last audit of a database, and the system's own check.
+    async fn audit(&mut self) -> Result<(), RunError> {
+        let TestRun { cluster, system, run, interrupt, .. } = self.run;
+        self.progress.gaps.extend(self.run.audit_finally(&self.core.names).await);
+        let first = cluster.spec(&cluster.nodes()[0]);
+        let Some(check) = system.capabilities().inspector.own_check(first, &run.history()) else { return Ok(()) };
+        let skipped = |why: &str| CheckResult::not_judged(format!("the check did not run: {why}"));
+        let result = if self.failures.is_empty() {
+            self.clients.history.flush().map_err(|error| self.run.history_error(error))?;
+            unless_interrupted(interrupt, check).await.unwrap_or_else(|| skipped("the test was interrupted"))
+        } else {
+            // It would fail for that reason alone.
+            skipped("the cluster had not recovered")
+        };
+        self.progress.own_check = Some(result);
+        Ok(())
+    }
+
+    async fn measure(&mut self, generator: Box<dyn Generator>) -> Result<(), RunError> {
+        let (run, clock, faults) = (self.run, self.clients.clock, &self.progress.faults);
+        if !self.failures.is_empty() || run.is_interrupted() {
+            return Ok(());
+        }
+        let (asked, end) = (&run.test.abilities_to_repeat, self.progress.workload_end.unwrap_or_default());
+        // A control run takes the place of one whose last fault is healed at the end.
+        let middle = if asked.is_empty() { end / 2 } else { end };
+        let calm = &Calm::new(faults, middle, end..clock.now(), run.test.recovery_ms * 1_000_000);
+        let requests = run.retry_requests(faults, clock);
+        let load = run.actors.resume(Resumption { clients: self.clients, calm, kept: mem::take(&mut self.kept) })?;
+        let measured = async {
+            let Some(load) = load.as_deref() else { return Ok(requests.await) };
+            let measure = Measure { load, calm, clock, asked };
+            if !load.may_run() {
+                Ok(measure.without_load(RetryOutcome::Withheld))
+            } else if !run.are_undone(faults) {
+                Ok([measure.without_load(RetryOutcome::NotHealed), requests.await].concat())
+            } else {
+                measure.take(generator, requests).await
+            }
+        };
+        if let Some(retries) = unless_interrupted(&run.interrupt, measured).await {
+            self.progress.retries = retries.map_err(|error| run.history_error(error))?;
+        }
+        Ok(())
+    }
+
+    async fn watch_supervised(&mut self) {
+        if self.failures.is_empty() {
+            let failing = comeback::watch_supervised(self.run.cluster, &self.core.names);
+            self.failures = unless_interrupted(&self.run.interrupt, failing).await.unwrap_or_default();
+        }
+    }
+
+    fn conclude(self) {
+        let Recovery { run, progress, core, served, failures, .. } = self;
+        let others = run.cluster.nodes().iter().filter(|node| !core.names.contains(node));
+        progress.aftermath = Some(Aftermath {
+            served_after_ms: served.ok().map(|time| time.as_millis() as u64),
+            others: others.map(|node| (node.clone(), run.cluster.state(node))).collect(),
+            links_cut: run.cluster.links().links_cut(),
+            core: core.names,
+        });
+        let completed = run.cluster.nodes().iter().filter(|node| run.cluster.has_completed(node));
+        progress.completed_roles = completed.map(|node| run.test.role_name(node).to_owned()).collect();
+        progress.gaps.extend(comeback::ended_after_faults(run.cluster, are_healed(&progress.faults)));
+        let compares_nodes = run.workload.checkers().iter().any(|checker| checker.rounds() == Rounds::UntilNodesAgree);
+        if run.test.demands_service() || compares_nodes {
+            progress.not_recovered = failures;
+        } else {
+            let remark = |failure: RecoveryFailure| Gap::remark(GapKind::Operations, failure.sentence, false);
+            progress.gaps.extend(failures.into_iter().map(remark));
+        }
     }
 }

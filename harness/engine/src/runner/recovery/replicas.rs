@@ -2,6 +2,7 @@
 //! another node answers them.
 
 use super::{
+    damage,
     digests::Digests,
     laggards::{PATIENCE_MIN, PAUSES},
 };
@@ -15,15 +16,14 @@ use crate::{
     future::{join_all, within},
     runner::Clients,
     span::Span,
-    verdict::{Gap, GapKind, Topic},
+    verdict::{Gap, GapKind, RecoveryFailure, Shortfall, Topic},
 };
 use std::{io, time::Duration};
 
 #[derive(Default)]
 pub(crate) struct Comparison {
     pub result: Option<CheckResult>,
-    /// The sentence of a missed limit.
-    pub failure: Option<String>,
+    pub failure: Option<RecoveryFailure>,
     pub gap: Option<Gap>,
 }
 
@@ -74,8 +74,9 @@ pub(super) fn entries(dump: &Dump, kind: OperationKind) -> Entries {
 }
 
 pub(crate) async fn compare(cluster: &Cluster, clients: &Clients, earlier: &Digests, is_healed: bool) -> Comparison {
-    let (damaged, nodes): (Vec<_>, Vec<_>) =
-        nodes_with_copy(cluster).into_iter().partition(|node| cluster.has_damaged_data(node));
+    let (damaged, nodes): (Vec<_>, Vec<_>) = nodes_with_copy(cluster)
+        .into_iter()
+        .partition(|node| damage::excuses(cluster, Shortfall::ReplicasDiffer, node));
     match damaged.len() + nodes.len() {
         1 if cluster.nodes().len() > 1 => return not_compared(cluster, "only one node has `digest` or `dump`"),
         1 if cluster.profile().has_user_probes => return skipped(Topic::Replicas, ": the test has only one node"),
@@ -211,7 +212,7 @@ fn apart(pair: [&Replica; 2], cluster: &Cluster, patience: Duration) -> Comparis
     let failure = format!(
         "{one} and {other} still had different data after {time} (a long --recovery raises that): {difference}"
     );
-    Comparison { failure: Some(failure), ..Comparison::default() }
+    Comparison { failure: Some(Shortfall::ReplicasDiffer.failure(failure)), ..Comparison::default() }
 }
 
 /// A comparison that a system file asks for must not be left out of a valid run.

@@ -16,6 +16,8 @@ use tokio::{sync::mpsc, time::sleep};
 
 /// The key for the test operations. No workload uses it.
 pub const KEY: &str = "whitewater:probe";
+/// Replaces that key for a system that refuses a colon. It looks like the keys of a workload, which never has so many.
+pub const PLAIN_KEY: &str = "k999999999";
 /// No workload has so many holders of leases.
 const FIRST_HOLDER: u64 = 1_000_000_000;
 /// The least time between two attempts.
@@ -79,7 +81,7 @@ pub(crate) async fn await_service(
             let new_client = || system.client(spec.clone(), Arc::new(StandardMapping { data, reads }));
             let (mut client, mut starting) = (new_client(), Duration::ZERO);
             let mut last = NotServed::default();
-            let mut patience = timeout;
+            let (mut patience, mut key) = (timeout, KEY);
             for attempt in 0.. {
                 let begun = Instant::now();
                 let (is_ready, took) = (client.prepare().await, begun.elapsed());
@@ -88,9 +90,13 @@ pub(crate) async fn await_service(
                 // A request that is never answered must leave time for another one.
                 patience = if last.has_timed_out { (2 * patience).min(left / 2).max(timeout) } else { timeout };
                 let timeout = patience.min(left.max(PAUSE));
-                match serves(&mut *client, &operations(kind, attempt * concurrency + process), timeout).await {
+                match serves(&mut *client, &operations(kind, key, attempt * concurrency + process), timeout).await {
                     Ok(()) => drop(success.send(start.elapsed().saturating_sub(starting))),
                     Err(error) => {
+                        // The error of a client program does not say whether the key was the reason.
+                        if !client.moves_on() && !error.has_timed_out {
+                            key = if key == KEY { PLAIN_KEY } else { KEY };
+                        }
                         last = error;
                         if last.outcome == Some(Outcome::Info) || client.moves_on() {
                             client = new_client();
@@ -134,35 +140,35 @@ async fn serves(client: &mut dyn Client, operations: &[Invocation], timeout: Dur
 }
 
 /// Returns operations that show whether the system serves, and that do not affect those of a workload.
-fn operations(kind: OperationKind, attempt: u64) -> Vec<Invocation> {
+fn operations(kind: OperationKind, key: &str, attempt: u64) -> Vec<Invocation> {
     let (f, value) = match kind {
-        OperationKind::Watch => ("write", json!([KEY, attempt])),
-        OperationKind::Lease => ("grant", json!([format!("{KEY}{attempt}"), [FIRST_HOLDER + attempt, 1000]])),
-        OperationKind::Jobs => ("submit", json!([KEY, attempt])),
+        OperationKind::Watch => ("write", json!([key, attempt])),
+        OperationKind::Lease => ("grant", json!([format!("{key}{attempt}"), [FIRST_HOLDER + attempt, 1000]])),
+        OperationKind::Jobs => ("submit", json!([key, attempt])),
         OperationKind::Data(_) | OperationKind::Delete | OperationKind::Remove | OperationKind::Rows => {
-            return on_data(kind.data(), attempt);
+            return on_data(kind.data(), key, attempt);
         }
     };
     vec![Invocation::new(f, value)]
 }
 
-fn on_data(data: DataType, attempt: u64) -> Vec<Invocation> {
+fn on_data(data: DataType, key: &str, attempt: u64) -> Vec<Invocation> {
     let (f, value) = match data {
         DataType::Register => {
-            return vec![Invocation::new("write", json!([KEY, attempt])), Invocation::new("read", json!([KEY, null]))];
+            return vec![Invocation::new("write", json!([key, attempt])), Invocation::new("read", json!([key, null]))];
         }
-        DataType::Counter => ("add-and-get", json!([KEY, 1])),
-        DataType::Set => ("add", json!([KEY, attempt])),
-        DataType::Queue => ("enqueue", json!([KEY, attempt])),
+        DataType::Counter => ("add-and-get", json!([key, 1])),
+        DataType::Set => ("add", json!([key, attempt])),
+        DataType::Queue => ("enqueue", json!([key, attempt])),
         DataType::UniqueIds => ("generate", Value::Null),
-        DataType::Lock => ("read", json!([KEY, null])),
+        DataType::Lock => ("read", json!([key, null])),
         DataType::Bank(_) => ("read", Value::Null),
-        DataType::ListAppend => ("txn", json!([["append", KEY, attempt]])),
-        DataType::RwRegister => ("txn", json!([["w", KEY, attempt]])),
-        DataType::RegisterGroup => ("write", json!([["w", KEY, attempt]])),
+        DataType::ListAppend => ("txn", json!([["append", key, attempt]])),
+        DataType::RwRegister => ("txn", json!([["w", key, attempt]])),
+        DataType::RegisterGroup => ("write", json!([["w", key, attempt]])),
         DataType::SessionCounter => ("open", Value::Null),
-        DataType::Echo => ("echo", json!(KEY)),
-        DataType::Broadcast | DataType::GrowingSet | DataType::Sum { .. } => ("read", json!([KEY, null])),
+        DataType::Echo => ("echo", json!(key)),
+        DataType::Broadcast | DataType::GrowingSet | DataType::Sum { .. } => ("read", json!([key, null])),
         // The logs of the workload begin at 1.
         DataType::Log => ("send", json!(["0", attempt])),
     };

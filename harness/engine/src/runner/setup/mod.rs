@@ -15,6 +15,7 @@ use crate::{
         workload::clients::told,
     },
     store::HistoryWriter,
+    verdict::Shortfall,
 };
 use std::{sync::Arc, time::Duration};
 use tokio::time::sleep;
@@ -30,12 +31,13 @@ impl TestRun<'_> {
         if self.test.faults_at_start {
             return Ok(Some(progress));
         }
-        let not_recovered = tokio::select! {
+        let obstacle = tokio::select! {
             obstacle = self.come_up(&mut progress) => obstacle?,
             sentence = self.cluster.await_mistake() => Some(sentence),
             mistake = self.cluster.await_cannot_start() => return Err(RunError::Refused(mistake.to_string())),
             () = told(&self.interrupt) => return Ok(None),
         };
+        let not_recovered = Vec::from_iter(obstacle.map(|sentence| Shortfall::NoStart.failure(sentence)));
         Ok(Some(Progress { not_recovered, ..progress }))
     }
 

@@ -4,7 +4,7 @@ use crate::{
     client::{Endpoint, OperationKind},
     cluster::Cluster,
     runner::{
-        recovery::service::{KEY, NotServed, await_service},
+        recovery::service::{KEY, NotServed, PLAIN_KEY, await_service},
         workload::actors::kind_of,
     },
     span::Span,
@@ -38,7 +38,7 @@ pub async fn await_cluster(cluster: &Cluster, kind: OperationKind) -> Result<(),
         let sentence = |NotServed { sentence: error, has_timed_out, .. }| {
             let option = if has_timed_out { "--operation-timeout" } else { "--recovery" };
             let key = if cluster.profile().has_user_probes {
-                format!(". Requests with a key use `{KEY}`")
+                format!(". Requests with a key use `{KEY}`, or `{PLAIN_KEY}` if that fails")
             } else {
                 String::new()
             };

@@ -4,15 +4,19 @@ use super::{client_actors::ClientKind, health_actors::HealthKind};
 use crate::{
     checker::{Record, Remark, Situation},
     client::{Client, Endpoint},
-    cluster::Cluster,
+    cluster::{Cluster, activity::Kept},
     future::BoxFuture,
     generator::Generator,
     history::{Fault, Operation, ProcessId},
     points::Recorder,
-    runner::{Clients, RunError, watch::Watchers},
+    runner::{
+        Clients, RunError,
+        recovery::measure::{Calm, Load},
+        watch::Watchers,
+    },
     store::RunDir,
     test::Test,
-    verdict::{End, Gap, Judged, Retry, Trouble},
+    verdict::{End, Gap, Judged, RecoveryFailure, Trouble},
 };
 use std::{collections::BTreeMap, convert::Infallible, future::pending, io, sync::Arc};
 use tokio::sync::watch::Receiver;
@@ -68,7 +72,7 @@ pub(crate) trait ActorKind: Sync {
     fn gaps(&self, record: &Record, ends: &CommandEnds, remarks: Vec<Remark>) -> Vec<Gap>;
 }
 
-/// The actors of one run. The runner calls `prepare`, `begin`, `work` and `finish` in this order.
+/// The actors of one run. The runner calls `prepare`, `begin`, `work`, `finish` and `resume` in this order.
 pub(crate) trait Actors: Send + Sync {
     /// Serves the actors' requests to the runner, for as long as it is polled.
     fn serve(&self) -> BoxFuture<'_, Infallible> {
@@ -86,19 +90,13 @@ pub(crate) trait Actors: Send + Sync {
     /// Performs operations under faults. Returns the generator, and the first process number that was not used.
     fn work<'a>(&'a self, work: Work<'a>) -> BoxFuture<'a, io::Result<(Box<dyn Generator>, ProcessId)>>;
 
-    /// Repeats the commands that have stopped working, and awaits these requests under their load. `is_healed` says whether
-    /// each fault is shown to be undone.
-    fn retry<'a>(
-        &'a self,
-        _clients: &'a Clients,
-        _is_healed: bool,
-        requests: BoxFuture<'a, Vec<Retry>>,
-    ) -> BoxFuture<'a, io::Result<Vec<Retry>>> {
-        Box::pin(async { Ok(requests.await) })
-    }
-
     /// Performs the operations after the faults.
     fn finish<'a>(&'a self, ending: Ending<'a>) -> BoxFuture<'a, Result<Unfinished, RunError>>;
+
+    /// Returns the actors as a load that goes on after those operations, if they have requests to measure.
+    fn resume<'a>(&'a self, _resumption: Resumption<'a>) -> Result<Option<Box<dyn Load + 'a>>, RunError> {
+        Ok(None)
+    }
 
     /// Returns the gaps that the history does not show.
     fn gaps(&self) -> Vec<Gap> {
@@ -155,6 +153,13 @@ pub(crate) struct Ending<'a> {
     pub answers: bool,
 }
 
+/// The input of [`Actors::resume`].
+pub(crate) struct Resumption<'a> {
+    pub clients: &'a Arc<Clients>,
+    pub calm: &'a Calm,
+    pub kept: Kept,
+}
+
 /// The nodes that must serve after the faults have been healed.
 pub(crate) struct Core {
     pub names: Vec<String>,
@@ -167,7 +172,6 @@ pub(crate) struct Core {
 /// The shortfalls of the operations after the faults.
 #[derive(Default)]
 pub(crate) struct Unfinished {
-    /// Sentences about those that fail the recovery limit.
-    pub failures: Vec<String>,
+    pub failures: Vec<RecoveryFailure>,
     pub gaps: Vec<Gap>,
 }

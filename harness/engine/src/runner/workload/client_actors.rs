@@ -1,7 +1,8 @@
 //! Clients as the actors of a run.
 
 use super::{
-    actors::{ActorKind, Actors, CommandEnds, Ending, NewClient, Setting, Unfinished, Work},
+    actors::{ActorKind, Actors, CommandEnds, Ending, NewClient, Resumption, Setting, Unfinished, Work},
+    client_load::ClientLoad,
     clients::told,
 };
 use crate::{
@@ -11,7 +12,11 @@ use crate::{
     generator::Generator,
     history::ProcessId,
     lock,
-    runner::{Clients, Phase, RunError, check::fail_over::Leaders, recovery::comeback},
+    runner::{
+        Clients, Phase, RunError,
+        check::fail_over::Leaders,
+        recovery::{comeback, measure::Load},
+    },
     test::Test,
     verdict::{Gap, GapKind, Weight},
 };
@@ -78,7 +83,13 @@ impl Actors for ClientActors<'_> {
         let first = mem::take(&mut *lock(&self.first));
         let cluster = self.setting.cluster;
         cluster.activity.end_of_setup.get_or_init(|| cluster.now());
-        Box::pin(work.clients.run_with(first, work.generator, &cluster.activity, 0, work.end, work.stop))
+        Box::pin(work.clients.run_with(
+            (0..).zip(first).collect(),
+            work.generator,
+            &cluster.activity,
+            work.end,
+            work.stop,
+        ))
     }
 
     fn finish<'a>(&'a self, ending: Ending<'a>) -> BoxFuture<'a, Result<Unfinished, RunError>> {
@@ -90,6 +101,14 @@ impl Actors for ClientActors<'_> {
             let unfinished = self.read_finally(ending).await?;
             Ok(if *self.setting.interrupt.borrow() { Unfinished::default() } else { unfinished })
         })
+    }
+
+    fn resume<'a>(&'a self, resumption: Resumption<'a>) -> Result<Option<Box<dyn Load + 'a>>, RunError> {
+        let test = self.setting.cluster.test();
+        if !test.has_probes() || !test.demands_service() {
+            return Ok(None);
+        }
+        Ok(Some(Box::new(ClientLoad::new(self.setting, resumption)?)))
     }
 }
 

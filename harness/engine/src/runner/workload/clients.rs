@@ -6,10 +6,9 @@
 
 use super::long_values;
 use crate::{
-    checker::Rounds,
-    client::{Answer, Client, ClientSpec, DataType, Endpoint, ReadConsistency, home},
+    client::{Answer, Client, ClientSpec, DataType, Endpoint, OperationKind, ReadConsistency, home},
     cluster::{
-        activity::{Activity, ExtraOperations},
+        activity::{Activity, ExtraOperations, Kept},
         restarts::{Restarts, Stage},
     },
     generator::{Generator, Invocation, Next},
@@ -132,31 +131,37 @@ impl Clients {
         stop: &watch::Receiver<bool>,
     ) -> io::Result<(Box<dyn Generator>, ProcessId)> {
         let clients = self.resume(BTreeMap::new(), first);
-        self.run_with(clients, generator, &Activity::default(), first, u64::MAX, stop).await
+        self.run_with(clients, generator, &Activity::default(), u64::MAX, stop).await
     }
 
-    /// Returns a client for each process of a group: the one that has had its slot, or a new one.
-    pub(crate) fn resume(&self, mut reused: BTreeMap<u64, Box<dyn Client>>, first: ProcessId) -> Vec<Box<dyn Client>> {
-        let mut clients = Vec::new();
-        for (slot, process) in (0..self.concurrency).zip(first..) {
-            if let Some(mut client) = reused.remove(&slot)
-                && client.continue_as(process)
-            {
-                clients.push(client);
-            } else {
-                clients.push(self.client(process));
-            }
+    /// Returns a process and a client for each slot: those that have had it, or new ones from `first` on.
+    pub(crate) fn resume(&self, mut kept: Kept, first: ProcessId) -> Vec<(ProcessId, Box<dyn Client>)> {
+        let slots = (0..self.concurrency).zip(first..);
+        slots.map(|(slot, process)| kept.remove(&slot).unwrap_or_else(|| (process, self.client(process)))).collect()
+    }
+
+    /// Ends the kept clients that are neither subscribed, nor programs that the user wants to be reused.
+    pub(crate) fn dismiss_unneeded(&self, kept: &mut Kept) {
+        if self.workload.kind() != OperationKind::Watch {
+            kept.retain(|_, (process, client)| client.continue_as(*process));
         }
-        clients
     }
 
-    /// Runs processes as [`Clients::run`] does, given the clients of the first ones. No operation begins at `end` or later.
+    /// Returns whether a client may hold jobs, leases or partitions of a log, which the final reads would wait for.
+    fn may_hold_data(&self, process: ProcessId, client: &mut dyn Client) -> bool {
+        match (self.workload.kind(), self.workload.kind().data()) {
+            (OperationKind::Lease, _) | (_, DataType::Queue) => true,
+            (_, DataType::Log) => !client.continue_as(process),
+            _ => false,
+        }
+    }
+
+    /// Runs processes as [`Clients::run`] does, given the first ones with their clients. No operation begins at `end` or later.
     pub(crate) async fn run_with(
         self: &Arc<Self>,
-        clients: Vec<Box<dyn Client>>,
+        clients: Vec<(ProcessId, Box<dyn Client>)>,
         generator: Box<dyn Generator>,
         activity: &Activity,
-        first: ProcessId,
         end: u64,
         stop: &watch::Receiver<bool>,
     ) -> io::Result<(Box<dyn Generator>, ProcessId)> {
@@ -171,18 +176,15 @@ impl Clients {
             servers: Mutex::default(),
         });
         let mut slots = JoinSet::new();
-        for (process, client) in (first..).zip(clients) {
+        for (process, client) in clients {
             slots.spawn(Arc::clone(self).work(Arc::clone(&shift), process, client));
         }
-        // A client may hold jobs or leases, which further rounds of final reads would wait for.
-        let may_keep_clients = self.workload.checkers().iter().all(|checker| checker.rounds() == Rounds::One)
-            && self.workload.kind().data() != DataType::Queue;
-        let mut last = first;
+        let mut last = 0;
         while let Some(ended) = slots.join_next().await {
             let (process, mut client) = ended.map_err(io::Error::other)??;
             last = last.max(process);
-            if may_keep_clients && client.continue_as(process) {
-                lock(&activity.reused_clients).insert(process % self.concurrency, client);
+            if !self.may_hold_data(process, &mut *client) {
+                lock(&activity.kept_clients).insert(process % self.concurrency, (process, client));
             }
         }
         let shift = Arc::into_inner(shift).expect("every process has ended");

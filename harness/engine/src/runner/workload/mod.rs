@@ -2,6 +2,7 @@
 
 pub(super) mod actors;
 pub(super) mod client_actors;
+mod client_load;
 pub(super) mod clients;
 pub(super) mod commands;
 pub(super) mod early;

@@ -4,15 +4,13 @@ use super::HttpClient;
 use crate::{
     history::Invocation,
     outcome::{CallError, Completion},
-    runner::PROBE_KEY,
+    runner::{PLAIN_PROBE_KEY, PROBE_KEY},
 };
 use serde_json::Value;
 use tokio::time::Instant;
 
 /// The statuses with which a server or its router refuses a malformed key.
 const KEY_REFUSALS: [u16; 5] = [400, 403, 404, 405, 422];
-/// Replaces [`PROBE_KEY`] if the API refuses that. It looks like the keys of a workload, which never has so many.
-const PLAIN_PROBE_KEY: &str = "k999999999";
 
 impl HttpClient {
     /// Probes are not part of the history, so one may be sent twice.

@@ -1,6 +1,6 @@
 //! Commands as the actors of a run.
 
-use super::{CommandRunner, evidence, exits, load::Load};
+use super::{CommandRunner, evidence, exits, load::CommandLoad};
 use crate::{
     checker::{self, Record, Remark, Situation},
     future::BoxFuture,
@@ -9,10 +9,11 @@ use crate::{
     lock,
     runner::{
         Clients, RunError,
-        workload::actors::{ActorKind, Actors, CommandEnds, Ending, NewClient, Setting, Unfinished, Work},
+        recovery::measure::Load,
+        workload::actors::{ActorKind, Actors, CommandEnds, Ending, NewClient, Resumption, Setting, Unfinished, Work},
     },
     test::{CommandKind, Commands, Test},
-    verdict::{Gap, Harm, Judged, Retry, Topic, Trouble},
+    verdict::{Gap, Harm, Judged, Topic, Trouble},
 };
 use std::{collections::BTreeSet, convert::Infallible, io};
 
@@ -76,28 +77,13 @@ impl Actors for CommandRunner<'_> {
 
     fn work<'a>(&'a self, mut work: Work<'a>) -> BoxFuture<'a, io::Result<(Box<dyn Generator>, ProcessId)>> {
         Box::pin(async move {
-            let next_process = self.run_drivers(&mut work).await?;
+            let next_process = self.run_drivers(&mut work, 0).await?;
             Ok((work.generator, next_process))
         })
     }
 
-    fn retry<'a>(
-        &'a self,
-        clients: &'a Clients,
-        is_healed: bool,
-        requests: BoxFuture<'a, Vec<Retry>>,
-    ) -> BoxFuture<'a, io::Result<Vec<Retry>>> {
-        Box::pin(async move {
-            let test = self.cluster.test();
-            // A walk has replaced the data, and after a violation the user needs the data as it is.
-            if test.walk.is_some() || lock(&self.state).has_failed && test.abilities_to_repeat.is_empty() {
-                return Ok(self.withheld_retries());
-            }
-            let mut process = clients.history.so_far().iter().map(|it| it.process + 1).max().unwrap_or(0);
-            let mut retries = self.retry_commands(clients, &mut process, is_healed).await?;
-            retries.extend(Load::new(self, clients, process).beside(requests, &mut process).await?);
-            Ok(retries)
-        })
+    fn resume<'a>(&'a self, resumption: Resumption<'a>) -> Result<Option<Box<dyn Load + 'a>>, RunError> {
+        Ok(Some(Box::new(CommandLoad { runner: self, clients: resumption.clients, calm: resumption.calm })))
     }
 
     fn finish<'a>(&'a self, ending: Ending<'a>) -> BoxFuture<'a, Result<Unfinished, RunError>> {

@@ -237,7 +237,7 @@ impl<'a> Started<'a> {
             (Rule::Endless, may_be_endless),
         ];
         let is_overdue =
-            matches!(cut, Some(Cut::Timeout(_))) && runner.has_had_faults() && !runner.is_retrying.load(Relaxed);
+            matches!(cut, Some(Cut::Timeout(_))) && runner.has_had_faults() && !runner.is_resumed.load(Relaxed);
         let exit = cut.is_none().then_some(status);
         EndFacts { is_overdue, stall: cut.and_then(Cut::stall), exit, ..EndFacts::new(manner, conditions) }
     }

@@ -12,8 +12,8 @@ use crate::{
         Commands,
     },
     verdict::{
-        CommandFailure, End, FailedTest, Gap, GapKind, Identity, Judged, Manner, Origin, Rule, Stall, Topic, Weight,
-        summary_of_commands,
+        CommandFailure, End, FailedTest, Gap, GapKind, Identity, Judged, Manner, Origin, RecoveryFailure, Rule,
+        Shortfall, Stall, Topic, Weight, summary_of_commands,
     },
 };
 use std::collections::{BTreeMap, BTreeSet};
@@ -65,14 +65,16 @@ fn with_outcome(record: &Record, outcome: Outcome) -> impl Iterator<Item = &Oper
     record.operations.iter().filter(move |operation| operation.outcome == outcome)
 }
 
-/// Returns a sentence for each command that should have ended, and did not. It may only be slow, so it has missed a limit.
-pub fn hangs(ends: &CommandEnds) -> Vec<String> {
+/// Returns a failure for each command that should have ended, and did not. It may only be slow, so it has missed a limit.
+pub fn hangs(ends: &CommandEnds) -> Vec<RecoveryFailure> {
     let hung = ends.values().filter(|end| end.facts.manner == Manner::Hang && end.facts.excuse().is_none());
     let sentence = |end: &End| {
         let objection = end.facts.objection().map(|words| format!(". That was {words}")).unwrap_or_default();
-        format!("{}: {}{objection}", end.command.as_deref().unwrap_or_default(), end.status)
+        let name = end.command.clone().unwrap_or_default();
+        (format!("{name}: {}{objection}", end.status), name)
     };
-    BTreeSet::from_iter(hung.map(sentence)).into_iter().collect()
+    let sentences = BTreeMap::from_iter(hung.map(sentence));
+    sentences.into_iter().map(|(sentence, name)| Shortfall::HungCheck.failure_of(&name, sentence)).collect()
 }
 
 fn accuse(operation: &Operation, faults: &[Fault], ended: Option<&End>) -> (Violation, Origin) {

@@ -1,95 +1,73 @@
-//! Keeps the drivers running beside a retry. A consumer cannot work again without its producer, nor a compaction without writes.
+//! Lets the drivers of the workload go on after the final checks.
 
-use super::{CommandRunner, ending::Cut, told, unless};
+use super::CommandRunner;
 use crate::{
-    future::{BoxFuture, join_all},
-    history::ProcessId,
+    future::BoxFuture,
+    generator::Generator,
     lock,
     runner::{
         Clients,
-        recovery::retry::{LOAD_DELAY, Tries},
+        recovery::measure::{Calm, Load, Series},
+        workload::actors::Work,
     },
-    test::CommandKind::{self, Parallel, Serial},
 };
 use std::{
     io,
-    sync::atomic::{AtomicU64, Ordering::Relaxed},
+    sync::{Arc, atomic::Ordering::Relaxed},
+    time::Duration,
 };
-use tokio::{
-    sync::{Semaphore, watch},
-    time::timeout,
-};
+use tokio::{sync::watch, time::timeout};
 
-/// More than the parallel drivers that can run at a time.
-const PERMITS: u32 = u16::MAX as u32;
+/// The time for recovery also passes while no command ends.
+const POLL: Duration = Duration::from_millis(500);
 
-pub(super) struct Load<'a> {
-    runner: &'a CommandRunner<'a>,
-    clients: &'a Clients,
-    next_process: AtomicU64,
-    /// A parallel driver takes one permit, and a serial one takes all.
-    turns: Semaphore,
-    is_over: watch::Sender<bool>,
+pub(super) struct CommandLoad<'a> {
+    pub runner: &'a CommandRunner<'a>,
+    pub clients: &'a Arc<Clients>,
+    pub calm: &'a Calm,
 }
 
-impl<'a> Load<'a> {
-    pub fn new(runner: &'a CommandRunner<'a>, clients: &'a Clients, first: ProcessId) -> Load<'a> {
-        let turns = Semaphore::new(PERMITS as usize);
-        Load { runner, clients, next_process: first.into(), turns, is_over: watch::Sender::new(false) }
+impl Load for CommandLoad<'_> {
+    fn series(&self) -> Vec<Series> {
+        let runner = self.runner;
+        // Without faults, each failure is a violation already.
+        if !runner.has_had_faults() && runner.cluster.test().abilities_to_repeat.is_empty() {
+            return Vec::new();
+        }
+        lock(&runner.state).tries.series(self.clients.clock, self.calm)
     }
 
-    /// Repeats each driver of the run until `work` is done, and then sets the first process number that was not used.
-    pub async fn beside<T>(&self, work: impl Future<Output = T>, next_process: &mut ProcessId) -> io::Result<T> {
-        let mut drivers = lock(&self.runner.state).failing.repeatable.clone();
-        drivers.retain(|name| CommandKind::is(name, CommandKind::DRIVERS));
-        if self.runner.cluster.activity.are_commands_stopped.load(Relaxed) {
-            drivers.clear();
-        }
-        let work = async {
-            let result = work.await;
-            self.is_over.send_replace(true);
-            result
-        };
-        self.runner.is_retrying.store(true, Relaxed);
-        let (result, repeated) = tokio::join!(work, join_all(drivers.iter().map(|name| self.repeat(name))));
-        self.runner.is_retrying.store(false, Relaxed);
-        *next_process = self.next_process.load(Relaxed);
-        repeated.into_iter().collect::<io::Result<()>>()?;
-        Ok(result)
+    fn may_run(&self) -> bool {
+        let cluster = self.runner.cluster;
+        // A walk has replaced the data, and after a violation the user needs the data as it is.
+        cluster.test().walk.is_none()
+            && !cluster.activity.are_commands_stopped.load(Relaxed)
+            && !lock(&self.runner.state).has_failed
     }
 
-    async fn repeat(&self, name: &str) -> io::Result<()> {
-        let (runner, over) = (self.runner, self.is_over.subscribe());
-        let _goes_on = timeout(LOAD_DELAY, told(&over)).await;
-        while !*over.borrow() && !lock(&runner.state).failing.accused.contains(name) {
-            let cut = async {
-                tokio::select! {
-                    cut = runner.timeout() => cut,
-                    cut = async { told(&over).await; runner.patience(name, false).await } => cut,
-                }
-            };
-            self.run(name, None, Box::pin(cut)).await?;
-            Tries::pause(runner.cluster.test()).await;
-        }
-        Ok(())
+    fn follows_checks(&self) -> bool {
+        self.runner.has_last_checks()
     }
 
-    /// Runs a command once, when its turn has come. Without a node, it takes one after the other.
-    pub async fn run(&self, name: &str, node: Option<&str>, cut: BoxFuture<'_, Cut>) -> io::Result<()> {
-        // With a concurrency of 1, the commands may rely on running alone.
-        let is_exclusive = CommandKind::is(name, &[Serial]) || self.clients.concurrency == 1;
-        let permits = if is_exclusive { PERMITS } else { CommandKind::is(name, &[Parallel]).into() };
-        let _turn = self.turns.acquire_many(permits).await;
-        let Some(place) = self.runner.places.get(name) else { return Ok(()) };
-        let process = self.next_process.fetch_add(1, Relaxed);
-        let node = node.unwrap_or(&place.nodes[process as usize % place.nodes.len()]);
-        if *self.is_over.borrow() || *self.runner.interrupt.borrow() {
-            return Ok(());
-        }
-        let Some(started) = self.runner.start(name, node)? else { return Ok(()) };
-        self.runner
-            .perform(self.clients, process, started, Box::pin(unless(self.runner.interrupt, cut)))
-            .await
-            .map(drop)
+    fn run<'a>(
+        &'a self,
+        generator: Box<dyn Generator>,
+        stop: &'a watch::Receiver<bool>,
+    ) -> BoxFuture<'a, io::Result<()>> {
+        Box::pin(async move {
+            let (runner, clients) = (self.runner, self.clients);
+            let last_process = clients.history.so_far().iter().map(|start| start.process).max().unwrap_or(0);
+            let first = (last_process + 1).next_multiple_of(clients.concurrency);
+            let mut work =
+                Work { clients, generator, end: u64::MAX, stop, heal: &|| {}, healed: stop, abort: runner.interrupt };
+            runner.is_resumed.store(true, Relaxed);
+            runner.run_drivers(&mut work, first).await.map(drop)
+        })
+    }
+
+    fn changed(&self, _waited: Duration) -> BoxFuture<'_, ()> {
+        Box::pin(async {
+            let _none_ended = timeout(POLL, self.runner.has_ended.notified()).await;
+        })
     }
 }

@@ -13,8 +13,8 @@ mod load;
 mod place;
 mod process;
 mod quiet;
-mod retry;
 mod suite;
+mod tries;
 mod usual;
 mod walk;
 
@@ -58,7 +58,7 @@ use std::{
     time::Duration,
 };
 use tokio::{
-    sync::watch,
+    sync::{Notify, watch},
     time::{sleep, sleep_until},
 };
 
@@ -79,8 +79,10 @@ struct CommandRunner<'a> {
     notes: PathBuf,
     /// The place of each command, by its name.
     places: BTreeMap<String, Place>,
-    /// Whether the commands that start now still have to recover from the faults, however long ago those were.
-    is_retrying: AtomicBool,
+    /// Whether the drivers have begun again after the final checks.
+    is_resumed: AtomicBool,
+    /// Tells the measure of recovery of each command that has ended since then.
+    has_ended: Notify,
     state: Mutex<State>,
 }
 
@@ -97,7 +99,7 @@ struct State {
     succeeded: BTreeSet<String>,
     /// Those that have done so while no fault was in force. An endless driver may end only because of an error.
     succeeded_calmly: BTreeSet<String>,
-    failing: retry::Failing,
+    tries: tries::Tries,
     suites: suite::Suites,
     has_driven: bool,
     /// Whether a disk has a crash state of a walk.
@@ -129,7 +131,8 @@ impl<'a> CommandRunner<'a> {
             folder,
             notes,
             places,
-            is_retrying: AtomicBool::new(false),
+            is_resumed: AtomicBool::new(false),
+            has_ended: Notify::new(),
             state: Mutex::default(),
         })
     }
@@ -182,13 +185,14 @@ impl<'a> CommandRunner<'a> {
     }
 
     /// Starts commands until the time `end` or until `stop` is true, and then calls `heal`. The commands that still run
-    /// get some time after `healed`, unless `abort` is true. Returns the next number of a process.
-    async fn run_drivers(&self, work: &mut Work<'_>) -> io::Result<ProcessId> {
+    /// get some time after `healed`, unless `abort` is true. The processes begin at `first_process`. Returns the next one.
+    async fn run_drivers(&self, work: &mut Work<'_>, first_process: ProcessId) -> io::Result<ProcessId> {
         let Work { clients, ref mut generator, end, stop, heal, healed, abort } = *work;
         let (clock, is_over) = (clients.clock, watch::Sender::new(false));
         let (over, mut rng) = (&is_over.subscribe(), seed::rng(self.cluster.test().seed, "nodes of commands"));
-        let (mut idle, mut running) = (Vec::from_iter((0..clients.concurrency).rev()), FuturesUnordered::new());
-        let (mut due, mut next_process) = (None, clients.concurrency);
+        let (mut idle, mut running) =
+            (Vec::from_iter((first_process..first_process + clients.concurrency).rev()), FuturesUnordered::new());
+        let (mut due, mut next_process) = (None, first_process + clients.concurrency);
         while !*stop.borrow() && clock.now() < end {
             let mut wake = clock.now() + POLL.as_nanos() as u64;
             let first = self.unfinished_first();
@@ -236,6 +240,11 @@ impl<'a> CommandRunner<'a> {
                     let is_lost = event.kind == EventType::Info;
                     idle.push(process + if is_lost { clients.concurrency } else { 0 });
                     next_process = next_process.max(process + 2 * clients.concurrency);
+                    if self.is_resumed.load(Relaxed) {
+                        // The measure may need no further start.
+                        self.has_ended.notify_one();
+                        wake = 0;
+                    }
                 }
                 () = sleep_until(clock.instant(wake).into()) => {}
                 () = told(stop) => {}
@@ -247,7 +256,12 @@ impl<'a> CommandRunner<'a> {
         }
         heal();
         is_over.send_replace(true);
-        while running.next().await.transpose()?.is_some() {}
+        while let Some(event) = running.next().await {
+            generator.complete(&event?);
+        }
+        if let Some(name) = due {
+            generator.complete(&never_started(name));
+        }
         Ok(next_process)
     }
 
@@ -266,6 +280,9 @@ impl<'a> CommandRunner<'a> {
     /// Waits for as long as a command may go on after the faults. A driver may run for ever, so it gets the whole timeout
     /// only if the verdict needs its end.
     async fn patience(&self, name: &str, is_awaited: bool) -> Cut {
+        if self.is_resumed.load(Relaxed) && lock(&self.state).tries.endless.contains(name) {
+            return Cut::Stopped("the test has ended");
+        }
         let recovery = Duration::from_millis(self.cluster.test().recovery_ms);
         let is_needed = || {
             let state = lock(&self.state);
@@ -345,6 +362,12 @@ impl<'a> CommandRunner<'a> {
         }
         None
     }
+}
+
+/// Returns the completion that tells the generator that a command which it has chosen does not run.
+fn never_started(name: String) -> Event {
+    let (process, kind) = (Process::Client(0), EventType::Fail);
+    Event { index: 0, time: 0, process, kind, f: name, value: Value::Null, error: None, found: None, node: None }
 }
 
 async fn unless(abort: &watch::Receiver<bool>, reason: impl Future<Output = Cut>) -> Cut {

@@ -14,6 +14,7 @@ use crate::{
     mask::plain,
     output::Output,
     own_failure::{FirstError, Part},
+    runner::recovery::measure::Answer,
     seed,
     test::CommandKind,
     threads, view,
@@ -193,6 +194,7 @@ impl Started<'_> {
         let is_driver = CommandKind::is(&self.name, CommandKind::DRIVERS) || self.runner.unfinished_first().is_some();
         let drivers = Some(&self.runner.cluster.activity.drivers).filter(|_| is_driver);
         drivers.inspect(|drivers| drivers.send_modify(|(running, _)| *running += 1));
+        lock(&self.runner.state).tries.note(&self, None, Answer::Open);
         let deadlock = self.await_deadlock();
         let cut = tokio::select! {
             biased;

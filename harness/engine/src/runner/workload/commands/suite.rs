@@ -12,6 +12,7 @@ use crate::{
     history::Outcome,
     lock,
     outcome::Completion,
+    runner::recovery::measure::{Answer, Failure},
     test::{CommandKind, Commands},
     verdict::{EndFacts, FailedTest, Gap, GapKind, Manner, Rule, Topic, Weight},
     words::plural,
@@ -19,7 +20,6 @@ use crate::{
 use std::{
     collections::{BTreeMap, BTreeSet},
     process::ExitStatus,
-    sync::atomic::Ordering::Relaxed,
 };
 
 /// The number of tests that a remark names, and of lines that are kept of the text of a failure.
@@ -87,13 +87,15 @@ fn never_passed(all: &BTreeMap<String, bool>) -> Vec<&str> {
     all.iter().filter(|(_, has_passed)| !**has_passed).map(|(name, _)| name.as_str()).collect()
 }
 
-/// Returns why a test has not passed. A suite may skip the tests whose server is down.
-fn error_of(test: &TestCase, all: &[TestCase]) -> Option<String> {
+/// A suite may skip the tests whose server is down, but also a test that it draws at random.
+fn answer_of(test: &TestCase, all: &[TestCase]) -> Answer {
     match errors::judge(test, all, |_| false) {
-        _ if test.has_passed() => None,
-        Judgement::Unexpected(error, _) | Judgement::Unclear(error) => Some(error),
-        Judgement::Expected if test.is_skipped => Some("it was skipped".to_owned()),
-        Judgement::Expected => Some("one of its subtests failed".to_owned()),
+        _ if test.has_passed() => Answer::Success,
+        Judgement::Unexpected(error, _) | Judgement::Unclear(error) => {
+            Answer::Failure(Failure::Forbidden, error.into())
+        }
+        Judgement::Expected if test.is_skipped => Answer::Failure(Failure::Error, "it was skipped".into()),
+        Judgement::Expected => Answer::Failure(Failure::Forbidden, "one of its subtests failed".into()),
     }
 }
 
@@ -135,7 +137,7 @@ impl Started<'_> {
             finished.failure = Some(("a test failed".to_owned(), EndFacts::new(Manner::Exit, [])));
             finished.excuse(Rule::Expected);
         }
-        let State { suites, failing, .. } = &mut *lock(&self.runner.state);
+        let State { suites, tries, .. } = &mut *lock(&self.runner.state);
         if let Some(doubt) = findings.doubt {
             suites.undecided.entry(self.name.clone()).or_insert(doubt);
         }
@@ -143,14 +145,14 @@ impl Started<'_> {
             let has_ever_passed = suites.tests.entry(test.name.clone()).or_default();
             *has_ever_passed |= test.has_passed();
             if *has_ever_passed && !test.is_todo {
-                failing.note(self, Some(&test.name), error_of(test, &tests));
+                tries.note(self, Some(&test.name), answer_of(test, &tests));
             }
         }
         if finished.completion.outcome == Outcome::Ok {
             let node = self.place.is_on_node.then(|| self.node.to_owned());
             if let Some(lack) = suites.usual.entry((self.name.clone(), node)).or_default().compare(&tests, &output.text)
             {
-                failing.note(self, None, Some(lack));
+                tries.note(self, None, Answer::Failure(Failure::Error, lack.into()));
             }
         }
         if finished.completion.outcome != Outcome::Fail {
@@ -255,12 +257,11 @@ impl Started<'_> {
         self.runner.cluster.system().spec().expected_errors.iter().any(|pattern| pattern.occurs_in(line))
     }
 
-    /// An error has no time. So it is expected if its command ran during a fault, or before the system had to recover from one.
+    /// After a fault, an expected error is no sign of wrong data. The measure of recovery judges whether it comes too late.
     fn may_have_errors(&self) -> bool {
-        let cluster = self.runner.cluster;
         runs_under_faults(&self.name)
-            && (cluster.may_feel_fault(self.begun) || self.runner.is_retrying.load(Relaxed))
-            && !cluster.system().spec().expected_errors.is_empty()
+            && (self.runner.has_had_faults() || self.runner.follows_checks())
+            && !self.runner.cluster.system().spec().expected_errors.is_empty()
     }
 }
 

@@ -58,13 +58,41 @@ pub(super) fn traceback(lines: &[String]) -> Option<Entry> {
         let at = start + 1 + stack.len();
         let (Some(catcher), Some(head)) = (stack.first(), lines.get(at)) else { break };
         let later = leading(&lines[at + 1..], |line| !line.ends_with(TRACEBACK));
-        let details = leading(later, |line| depth(line) > depth(head) || is_among(&CONTINUATIONS, line));
-        chain.push(link, catcher, exception(head, details));
-        length = at + 1 + rest_of_message(head, later);
+        let unindented = unindented_lines(stack, head, later);
+        let indented =
+            leading(&later[unindented..], |line| depth(line) > depth(head) || is_among(&CONTINUATIONS, line));
+        chain.push(link, catcher, exception(head, &later[..unindented + indented.len()]));
+        length = at + 1 + unindented + rest_of_message(head, &later[unindented..]);
         let Some(sentence) = later.iter().find(|line| is_link(line)) else { break };
         (link, start) = (sentence.trim(), at + 1 + later.len());
     }
     (length > 0).then(|| Entry { form: Form::Traceback, errors: chain.errors(), length })
+}
+
+/// Returns the number of lines up to the last one that certainly belongs to a message, although it may not be indented: it is
+/// within brackets that the message has opened, the statement that raised it has its text, or it is in a list that repeats the
+/// message.
+fn unindented_lines(stack: &[String], head: &str, later: &[String]) -> usize {
+    let statement = stack.iter().rfind(|line| line.trim_start().starts_with("raise "));
+    let reason = head.rsplit(": ").next().unwrap_or(head);
+    let is_item = |line: &str| is_among(&["- *"], line.trim_start());
+    let (mut open, mut count) = (open_brackets(head), 0);
+    for (at, line) in leading(later, |line| !is_link(line)).iter().enumerate() {
+        let was_open = open > 0;
+        open += open_brackets(line);
+        let is_quoted = !line.is_empty() && statement.is_some_and(|it| it.contains(&format!("\\n{line}")));
+        let is_repetition =
+            is_item(line) && line.contains(reason) && later[count..at].iter().filter(|it| depth(it) == 0).count() <= 1;
+        // A bracket that is never closed says nothing.
+        if (was_open && open <= 0) || is_quoted || is_repetition || (is_item(line) && count == at && at > 0) {
+            count = at + 1;
+        }
+    }
+    count
+}
+
+fn open_brackets(line: &str) -> isize {
+    line.matches(['(', '[', '{', '<']).count() as isize - line.matches([')', ']', '}', '>']).count() as isize
 }
 
 /// Returns the number of lines that continue a message. A script may have caught the exception, and printed the others.

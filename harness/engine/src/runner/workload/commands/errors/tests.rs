@@ -199,3 +199,22 @@ fn an_output_that_is_cut_anywhere_has_an_error() {
         }
     }
 }
+
+#[test]
+fn a_message_of_python_may_go_on_without_indentation_but_hides_no_later_error() {
+    let ending = |statement: &str, rest: &str| {
+        summaries(&format!(
+            "Traceback (most recent call last):\n  File \"a.py\", line 1, in <module>\n    {statement}\n{rest}"
+        ))
+    };
+    for (statement, rest) in [
+        ("call()", "Lost: <ended with\ncode 14\n>"),
+        ("call()", "Lost: no route\nEach host failed:\n- a: no route\n- b: timeout"),
+        (r#"raise Lost("no route\nIs the server up?")"#, "Lost: no route\nIs the server up?"),
+    ] {
+        assert_eq!(ending(statement, rest), [rest.lines().next().expect("a line")]);
+        assert_eq!(ending(statement, &format!("{rest}\nthe sum is 3")), ["the sum is 3"]);
+    }
+    assert_eq!(ending("call()", "Lost: no route\nMissing orders:\n- 5"), ["- 5"]);
+    assert_eq!(ending("call()", "Lost: a < b\nthe sum is 3"), ["the sum is 3"]);
+}

@@ -1,18 +1,53 @@
 //! Repeats the actions and the changes of members whose last try has failed. The nemesis carries them out, as in the workload.
+//! Each is a fault, and may be meant to happen seldom, so one success is enough.
 
-use super::Tries;
 use crate::{
     history::{Effect, Fault, Processes},
     nemesis::{self, ACTION, Aim, Aims, Family, FaultKind, Need, PlannedFault, Sink},
     runner::{Clock, test_run::TestRun},
     seed,
-    test::Ability,
+    test::{Ability, Test},
     verdict::{Retry, RetryOutcome},
 };
-use std::collections::BTreeMap;
+use std::{
+    collections::BTreeMap,
+    time::{Duration, Instant},
+};
+use tokio::time::sleep;
 
 /// The planned length of a request, in ns. A request that no other fault hinders may take longer.
 const LENGTH_NS: u64 = 200_000_000;
+/// One try may outlast the time for recovery, and may only have made a program notice its broken connection.
+const TRIES_MIN: u32 = 3;
+/// The pause between two tries is this part of the time for recovery.
+const PAUSE_PARTS: u32 = 50;
+
+/// Spreads tries over the time for recovery. A control run needs a success at each, so that it cannot pass on data left over.
+struct Tries {
+    recovery: Duration,
+    begun: Instant,
+    count: u32,
+    was_late: bool,
+}
+
+impl Tries {
+    fn new(test: &Test) -> Tries {
+        Tries { recovery: Duration::from_millis(test.recovery_ms), begun: Instant::now(), count: 0, was_late: false }
+    }
+
+    /// Waits until the next try, and returns whether there is one. The last one begins after the time for recovery.
+    async fn next(&mut self) -> bool {
+        if self.was_late && self.count >= TRIES_MIN {
+            return false;
+        }
+        if self.count > 0 {
+            sleep(self.recovery / PAUSE_PARTS).await;
+        }
+        self.count += 1;
+        self.was_late = self.begun.elapsed() >= self.recovery;
+        true
+    }
+}
 
 /// Returns whether a fault is a change of the members that has begun, and was not undone.
 pub(crate) fn is_open_change(fault: &Fault) -> bool {
@@ -54,22 +89,22 @@ fn tries_by_kind(faults: &[Fault]) -> Vec<Vec<&Fault>> {
 fn doubt(last: &Fault, tries: &[&Fault], faults: &[Fault]) -> Option<Retry> {
     let ability = ability_of(last);
     if faults.iter().any(|fault| need_of_request(fault).is_none() && fault.started > last.healed) {
-        return Some(Retry { ability, outcome: RetryOutcome::NotRequested, error: String::new() });
+        return Some(Retry::new(ability, RetryOutcome::NotRequested, ""));
     }
     let successes = tries.iter().filter(|it| has_worked(it) && action_of(it).is_some());
     let mut last_tries = successes.filter_map(|success| tries.iter().rfind(|it| it.nodes == success.nodes));
     let failure = last_tries.find(|it| !has_worked(it))?;
     let error = format!("at {}: {}", failure.nodes.join(", "), failure.evidence.note);
-    Some(Retry { ability, outcome: RetryOutcome::WorkedElsewhere, error })
+    Some(Retry::new(ability, RetryOutcome::WorkedElsewhere, error))
 }
 
 impl TestRun<'_> {
     pub(crate) async fn retry_requests(&self, faults: &[Fault], clock: Clock) -> Vec<Retry> {
-        let is_healed = self.last_heal(faults).is_some();
+        let is_healed = self.are_undone(faults);
         if !self.test.abilities_to_repeat.is_empty() {
             return self.repeat_requests(is_healed, clock).await;
         }
-        let are_others_healed = self.last_heal(faults.iter().filter(|fault| !is_open_change(fault))).is_some();
+        let are_others_healed = self.are_undone(faults.iter().filter(|fault| !is_open_change(fault)));
         let mut retries = Vec::new();
         for tries in tries_by_kind(faults) {
             let Some(&fault) = tries.last() else { continue };
@@ -81,7 +116,7 @@ impl TestRun<'_> {
             // An action may work only once, and a system file may describe a change wrongly.
             let is_repeatable = action_of(fault).is_none() && (has_worked_before || self.test.system_file.is_none());
             let ability = ability_of(fault);
-            let mut retry = Retry { ability, outcome: RetryOutcome::NotHealed, error: fault.evidence.note.clone() };
+            let mut retry = Retry::new(ability, RetryOutcome::NotHealed, &fault.evidence.note);
             if is_open_change(fault) && self.test.leave_broken {
                 continue;
             } else if is_open_change(fault) && are_others_healed {
@@ -106,7 +141,7 @@ impl TestRun<'_> {
         let mut retries = Vec::new();
         for ability in self.test.abilities_to_repeat.iter().filter(|it| matches!(it, Ability::Request { .. })) {
             let outcome = if is_healed { RetryOutcome::Worked } else { RetryOutcome::NotHealed };
-            let mut retry = Retry { ability: ability.clone(), outcome, error: String::new() };
+            let mut retry = Retry::new(ability.clone(), outcome, "");
             let mut tries = Tries::new(self.test);
             while retry.outcome == RetryOutcome::Worked && tries.next().await {
                 self.request_until_success(&mut retry, clock).await;

@@ -1,0 +1,99 @@
+//! The tries of one kind of request, in a form that is the same for operations, watchers and commands.
+
+use super::Calm;
+use crate::{statistics::Rate, test::Ability};
+use std::sync::Arc;
+
+#[derive(Clone, Debug)]
+pub(crate) struct Series {
+    pub ability: Ability,
+    /// In the order of their beginnings.
+    pub tries: Vec<Try>,
+    /// The failures before the first fault.
+    pub before: Rate,
+    /// The number of its tries in the workload, which shows how often it comes.
+    pub count: usize,
+    /// Whether the load has to wait for it, even if it has not failed since the last fault.
+    pub is_awaited: bool,
+    /// Whether its tries have gone to all nodes that may serve it. If not, their failures prove nothing.
+    pub has_reached_server: bool,
+}
+
+/// Its times are in ns since the start of the workload.
+#[derive(Clone, Debug)]
+pub(crate) struct Try {
+    pub begun: u64,
+    pub ended: u64,
+    pub answer: Answer,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) enum Answer {
+    Open,
+    Success,
+    /// The system has said that the condition of the request does not hold.
+    Refusal,
+    Failure(Failure, Arc<str>),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Failure {
+    /// A correct system may have it now and then, even without faults.
+    Error,
+    /// A client has given up sooner than the time for recovery, so the system may only be slow.
+    Impatience,
+    /// A client has waited for all of that time.
+    Silence,
+    /// Without faults, it would be a violation. So it needs no comparison.
+    Forbidden,
+    /// The same, and it has lasted for longer than the time for recovery.
+    Stall,
+}
+
+impl Series {
+    /// Creates a series from all tries of a run.
+    pub fn new(ability: Ability, tries: Vec<Try>, calm: &Calm) -> Series {
+        let before = failures(tries.iter().filter(|attempt| attempt.ended < calm.first_fault()));
+        let count = tries.iter().filter(|attempt| attempt.begun < calm.pause.end).count();
+        Series { ability, tries, before, count, is_awaited: false, has_reached_server: true }
+    }
+
+    pub fn since(&self, time: u64) -> &[Try] {
+        &self.tries[self.tries.partition_point(|attempt| attempt.begun < time)..]
+    }
+
+    pub fn last_failure(&self) -> Option<&Try> {
+        self.tries.iter().rfind(|attempt| attempt.failure().is_some())
+    }
+
+    pub fn has_ended_with_failure(&self) -> bool {
+        self.tries.last().is_some_and(|last| last.failure().is_some())
+    }
+}
+
+impl Try {
+    pub fn failure(&self) -> Option<Failure> {
+        match self.answer {
+            Answer::Failure(failure, _) => Some(failure),
+            _ => None,
+        }
+    }
+
+    pub fn error(&self) -> &str {
+        match &self.answer {
+            Answer::Failure(_, error) => error,
+            _ => "",
+        }
+    }
+}
+
+/// Counts the failures among the tries that have ended.
+pub(super) fn failures<'a>(tries: impl IntoIterator<Item = &'a Try>) -> Rate {
+    let mut rate = Rate::default();
+    for attempt in tries {
+        if attempt.answer != Answer::Open {
+            rate.add(attempt.failure().is_some());
+        }
+    }
+    rate
+}

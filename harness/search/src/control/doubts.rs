@@ -1,0 +1,142 @@
+//! The questions that only a run without any fault can answer. One such run answers all of them.
+
+use crate::{
+    checker::Results,
+    history::Outcome,
+    test::{Ability, HEALTH, Test},
+    verdict::{
+        Accusation, End, Evidence, Gap, GapKind, Identity, Origin, RetryOutcome, Rule, Shortfall, Topic, Weight,
+        has_outcome,
+    },
+};
+use std::collections::BTreeSet;
+
+pub(super) struct Doubts {
+    /// The commands that hang after the faults, and may be meant to run for ever.
+    overdue: BTreeSet<String>,
+    /// Whether a node has exited with 0 after the faults, and may be meant to.
+    has_clean_exit: bool,
+    /// The requests that do worse after the faults, and may do so without them.
+    pub suspects: Vec<Ability>,
+    /// Whether something has failed so long after the faults that they may not be the cause. It would then be a violation.
+    has_late_failure: bool,
+    /// The time of the last of these events, in ns since the start of the workload.
+    pub time: u64,
+}
+
+/// A control run that has come to its end.
+pub(super) struct Control {
+    pub results: Results,
+    pub evidence: Evidence,
+}
+
+/// Returns the node of a gap about an exit with 0, and the rule that has excused that exit.
+fn clean_exit(gap: &Gap) -> Option<(&str, Rule)> {
+    match &gap.kind {
+        _ if gap.weight != Weight::ProvesNothing => None,
+        GapKind::Skipped { topic: Topic::RestartLoop { node } } => Some((node, Rule::Supervised)),
+        GapKind::Skipped { topic: Topic::EndAfterFault { node } } => Some((node, Rule::Completed)),
+        _ => None,
+    }
+}
+
+impl Doubts {
+    pub fn of(evidence: &Evidence) -> Doubts {
+        let has_clean_exit = evidence.gaps.iter().any(|gap| clean_exit(gap).is_some());
+        let mut doubts = Doubts {
+            overdue: evidence.overdue_commands(),
+            has_clean_exit,
+            suspects: Vec::new(),
+            has_late_failure: false,
+            time: 0,
+        };
+        // After a violation, no verdict can be worse.
+        let can_worsen = evidence.standing().iter().all(|accusation| accusation.is_limit());
+        for retry in evidence.retries.iter().filter(|retry| !matches!(retry.ability, Ability::Request { .. })) {
+            if retry.outcome == RetryOutcome::Suspect {
+                doubts.suspects.push(retry.ability.clone());
+            } else if retry.outcome == RetryOutcome::Failed && retry.sample.is_none() {
+                doubts.has_late_failure |= can_worsen;
+            } else {
+                continue;
+            }
+            doubts.time = doubts.time.max(retry.time.unwrap_or_default());
+        }
+        for end in &evidence.ends {
+            let is_late = end.facts.is_late && can_worsen;
+            doubts.has_late_failure |= is_late;
+            if is_late || (has_clean_exit && end.command.is_none()) {
+                doubts.time = doubts.time.max(end.time);
+            }
+        }
+        doubts
+    }
+
+    /// Returns why the test has to run again, if it does.
+    pub fn reason(&self) -> Option<&'static str> {
+        if !self.overdue.is_empty() {
+            Some("a command did not end after the faults")
+        } else if self.has_clean_exit {
+            Some("a node has exited with 0 after a fault")
+        } else if !self.suspects.is_empty() || self.has_late_failure {
+            Some("something failed long after the faults")
+        } else {
+            None
+        }
+    }
+
+    /// Without a control run, the doubts stay as gaps.
+    pub fn decide(&self, test: &Test, control: Option<&Control>, evidence: &mut Evidence, results: &mut Results) {
+        for command in &self.overdue {
+            decide_hang(command, control, evidence, results);
+        }
+        let Some(control) = control else { return };
+        // Its nodes may have ended because of its own failure, which counts in any case.
+        if control.evidence.accusations.is_empty() {
+            decide_clean_exits(test, &control.evidence, evidence);
+        }
+        evidence.decide_suspects(&self.suspects, &control.evidence.retries);
+    }
+}
+
+fn decide_hang(command: &str, control: Option<&Control>, evidence: &mut Evidence, results: &mut Results) {
+    match control.map(|control| &control.results).filter(|control| control.stats.operations.contains_key(command)) {
+        Some(control) if has_outcome(control, command, Outcome::Info) => {}
+        Some(_) => evidence.accuse_of_hang(command, results),
+        None => {
+            let sentence =
+                format!("{command} may hang, and the control run did not show whether it ends without faults");
+            evidence.gaps.push(Gap::remark(GapKind::Operations, sentence, true));
+        }
+    }
+}
+
+/// A role is meant to end if one of its nodes does so without faults.
+fn decide_clean_exits(test: &Test, control: &Evidence, evidence: &mut Evidence) {
+    for gap in std::mem::take(&mut evidence.gaps) {
+        let Some((node, rule)) = clean_exit(&gap) else {
+            evidence.gaps.push(gap);
+            continue;
+        };
+        let role = test.role_name(node);
+        let is_alike = |end: &End| {
+            let is_of_role = end.node.as_ref().is_some_and(|other| test.role_name(other) == role);
+            // Any service may exit while the cluster starts.
+            is_of_role && end.facts.excuse() == Some(Rule::Supervised) && end.time > 0
+        };
+        if control.ends.iter().any(is_alike) || control.completed_roles.iter().any(|completed| completed == role) {
+            continue;
+        }
+        let summary = format!("{}; in a run without faults, it stays up", gap.sentence);
+        let accusation = if rule == Rule::Completed {
+            Shortfall::GaveUp
+                .failure_of(role, format!("{summary}; if it is a one-off task, set `job = true`"))
+                .accusation()
+        } else {
+            let identity =
+                Identity::Property { checker: HEALTH.to_owned(), property: format!("Restart loop of {role}") };
+            Accusation { origin: Origin::new(identity, Some(node)), ..Accusation::not_recovered(summary) }
+        };
+        evidence.accusations.push(accusation);
+    }
+}

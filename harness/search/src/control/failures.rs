@@ -1,0 +1,36 @@
+//! Faults never make a verdict kinder, so the failures of a control run count as those of its test.
+
+use super::doubts::Control;
+use crate::{
+    checker::{CheckResult, Results, Verdict, Violation, Witness},
+    symptom::RECOVERY,
+    verdict::{Accusation, Evidence},
+};
+
+/// Adds the violations and the failed recovery of a control run, which is in this folder of the test's own. Returns whether
+/// there was any. Other limits are left out, because a busy machine may miss them.
+pub(super) fn adopt(control: &Control, folder: &str, evidence: &mut Evidence, results: &mut Results) -> bool {
+    let mut failures = control.evidence.standing();
+    failures.retain(|failure| !failure.is_limit() || failure.checker == RECOVERY);
+    failures.retain(|failure| !evidence.standing().iter().any(|own| own.is_same_bug(failure)));
+    for failure in &failures {
+        let summary = format!("{} (in a control run without faults)", failure.summary);
+        // Its times and its operations are those of another history.
+        evidence.accusations.push(Accusation { summary: summary.clone(), time: None, ..(*failure).clone() });
+        evidence.control_run = Some(folder.to_owned());
+        let Some(own) = control.results.checkers.get(&failure.checker) else { continue };
+        let original = own.violations.iter().find(|violation| violation.summary == failure.summary);
+        let mut explanation =
+            vec![format!("The test also fails without faults. The folder `{folder}` of this run has that run.")];
+        explanation.extend(original.into_iter().flat_map(|violation| violation.explanation.clone()));
+        let violation =
+            Violation { property: failure.property.clone(), summary, explanation, time: None, witness: Witness::None };
+        let result: &mut CheckResult = results.checkers.entry(failure.checker.clone()).or_default();
+        if result.verdict != Verdict::Invalid {
+            result.verdict = Verdict::Invalid;
+            result.summary.clone_from(&violation.summary);
+        }
+        result.violations.push(violation);
+    }
+    !failures.is_empty()
+}

@@ -1,0 +1,139 @@
+//! One table of services that recover well or badly, for each kind of actor. `RECOVERY_SEEDS` sets the number of seeds.
+
+use super::{commands::machine, small_system::SmallSystem};
+use std::{env, ops::Range};
+
+const OPTIONS: &str = "--schedule faults.toml --time-limit 4s --recovery 4s --nodes 2";
+
+/// Each row has the condition, in Python, under which a request fails, and the exit code. `since` is the time since the node's
+/// restart, or -1 without one, and `count` numbers the requests.
+const BROKEN: [(&str, &str, i32); 6] = [
+    ("fully", "False", 0),
+    ("slowly", "0 <= since < 2", 0),
+    ("too slowly", "0 <= since < 16", 3),
+    ("in part", "since >= 0 and count % 2", 3),
+    ("at one node", "since >= 0 and NAME == 'n2'", 3),
+    ("never", "since >= 0", 3),
+];
+const FLAKY: [&str; 3] = ["random.random() < 0.01", "random.random() < 0.1", "random.random() < 0.3"];
+
+const PRELUDE: &str = "import itertools, random
+restart, counter = time.time() if is_restarted() else None, itertools.count()
+def fails():
+    since, count = time.time() - restart if restart else -1, next(counter)
+    return CONDITION
+";
+
+/// The probes and the final reads use other functions, so only the measure can see a failure of `add`.
+fn operations(condition: &str) -> (SmallSystem, &'static str) {
+    let server = "store = through_n1(on_disk())
+serve(lambda it: error(11, 'busy') if it['type'] == 'add' and 'passed' not in it and fails() else store({**it, 'passed': 1}))";
+    (SmallSystem::new(&(PRELUDE.replace("CONDITION", condition) + server)), "--workload set --rate 60 --concurrency 4")
+}
+
+/// A flaky watch has an error. A broken one brings nothing, or half of the changes, but only to the subscriptions of the workload.
+fn watchers(condition: &str) -> (SmallSystem, &'static str) {
+    let server = "file = open(DATA + '/log', 'a+'); file.seek(0)
+log = [json.loads(line) for line in file]
+def keep(it):
+    if it['type'] == 'watch':
+        return {'changes': log[it['after']:]}
+    log.append([len(log) + 1, it['key'], it.get('value')]); print(json.dumps(log[-1]), file=file, flush=True)
+    return {}
+store = through_n1(keep)
+def answer(it):
+    reply = store({**it, 'passed': 1})
+    if it['type'] != 'watch' or 'passed' in it or it['wait_ms'] > 100 or not fails():
+        return reply
+    return error(11, 'busy') if FLAKY else {'changes': reply.get('changes', [])[1:] if IN_PART else []}
+serve(answer)";
+    let python = |holds| if holds { "True" } else { "False" };
+    let server = server
+        .replace("FLAKY", python(condition.contains("random")))
+        .replace("IN_PART", python(condition.contains("count")));
+    let system = SmallSystem::new(&(PRELUDE.replace("CONDITION", condition) + &server));
+    (
+        system.replace("system.toml", r#""read", "write", "cas", "add""#, r#""write", "delete", "watch""#),
+        "--workload watch --rate 60 --concurrency 4",
+    )
+}
+
+/// A script must not fail without faults, so a flaky one skips its test.
+fn scripts(condition: &str) -> (SmallSystem, &'static str) {
+    let failure = if condition.contains("random") { "<skipped/>" } else { "<failure message='busy'/>" };
+    let driver = format!(
+        r#"said=$(bash -c 'exec 3<>/dev/tcp/$WHITEWATER_NODE/7000; echo 1 >&3; read -r said <&3; echo $said' 2>/dev/null)
+case $said in false) result= ;; true) result="{failure}" ;; *) result="<failure message='busy'/>" ;; esac
+echo "<testsuite><testcase name='other'/><testcase name='ask'>$result</testcase></testsuite>" >"$WHITEWATER_JUNIT""#
+    );
+    let description = "commands = { on = 'node', expected = ['busy'] }
+node = { command = ['python3', '-S', 'server.py', '{name}', '{data}', '{hosts}'], ready = 'tcp:7000' }";
+    let server = format!(
+        "import time\nfrom store import *\n{}serve(lambda it: bool(fails()))",
+        PRELUDE.replace("CONDITION", condition)
+    );
+    (machine(description, &[("serial_driver_a", &driver)]).file("server.py", &server), "--rate 10")
+}
+
+fn seeds() -> Range<u64> {
+    0..env::var("RECOVERY_SEEDS").map_or(1, |count| count.parse().expect("a number"))
+}
+
+/// The restart comes in the middle of the workload, or at its end.
+fn simulate((system, options): (SmallSystem, &str), seed: u64, code: i32) -> String {
+    let start = ["3900ms", "2s"][seed as usize % 2];
+    let system =
+        system.faults(&[&format!("nemesis = 'kill', nodes = ['n1', 'n2'], start = '{start}', duration = '100ms'")]);
+    system.simulate(&format!("{OPTIONS} {options} --seed {seed}"), code)
+}
+
+fn assert_recovery_is_judged(actors: fn(&str) -> (SmallSystem, &'static str)) {
+    for seed in seeds() {
+        for (how, condition, code) in BROKEN {
+            println!("it recovers {how}, with the seed {seed}");
+            let said = simulate(actors(condition), seed, code);
+            assert_eq!(said.contains("raise --recovery"), code == 3, "{said}");
+        }
+    }
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn operations_have_to_do_as_well_as_before() {
+    assert_recovery_is_judged(operations);
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn watchers_have_to_do_as_well_as_before() {
+    assert_recovery_is_judged(watchers);
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn scripts_have_to_do_as_well_as_before() {
+    assert_recovery_is_judged(scripts);
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_service_that_fails_at_all_times_is_not_accused() {
+    let rows = Vec::from_iter(
+        [operations, watchers, scripts].into_iter().flat_map(|actors| FLAKY.map(|condition| (actors, condition))),
+    );
+    for seed in 0..seeds().end.max(rows.len() as u64) {
+        let (actors, condition) = rows[seed as usize % rows.len()];
+        println!("it fails if {condition}, with the seed {seed}");
+        simulate(actors(condition), seed, 0);
+    }
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_failure_that_comes_without_faults_too_is_a_violation() {
+    let driver = "echo >>/tmp/starts; [ $(wc -l </tmp/starts) -le 45 ] || { echo busy; exit 1; }";
+    let description = "commands.expected = ['busy']\nnode = { command = ['sleep', '999'], ready = ['true'] }";
+    let system = machine(description, &[("serial_driver_a", driver), ("eventually_a", "")]);
+    let said = simulate((system, "--rate 10"), 0, 1);
+    assert!(said.contains("serial_driver_a failed: busy") && said.contains("without faults"), "{said}");
+}
