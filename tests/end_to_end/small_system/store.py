@@ -6,6 +6,7 @@ import socket
 import socketserver
 import sys
 import threading
+import zlib
 
 NAME, DATA, HOSTS = sys.argv[1], sys.argv[2], sys.argv[3].split(",")
 PORT = 7000
@@ -75,7 +76,8 @@ def through_n1(answer):
 
 def is_restarted():
     """Returns whether an earlier process of this node has called this function."""
-    mark = f"{NAME}.started"
+    # A control run starts in the same working directory, and must not see the marks of its test.
+    mark = f"{NAME}.{zlib.crc32(DATA.encode())}.started"
     exists = os.path.exists(mark)
     open(mark, "w").close()
     return exists

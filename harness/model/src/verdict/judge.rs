@@ -52,7 +52,11 @@ pub fn judge(evidence: &Evidence) -> Judgement {
 fn decide(evidence: &Evidence) -> (Exit, Reason) {
     let standing = evidence.standing();
     if let Some(violation) = first_violation(evidence) {
-        return (Exit::Violation, Reason::new(violation.sentence()));
+        let control = evidence
+            .control_run
+            .iter()
+            .map(|folder| format!("the test also fails without faults; see `{folder}` in its folder"));
+        return (Exit::Violation, Reason::new(violation.sentence()).with(control));
     }
     let trouble = worst_trouble(evidence);
     if evidence.is_interrupted {

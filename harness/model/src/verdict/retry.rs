@@ -102,7 +102,12 @@ impl Retry {
             return self;
         };
         let alike = control.iter().filter(|other| self.ability.includes(&other.ability));
-        let sample = Sample { before: sum(alike.filter_map(|other| Some(other.sample?.as_control()))), late: own.late };
+        let alike = Vec::from_iter(alike.filter_map(|other| other.sample));
+        // The run has shown by itself that the request has become worse. Only time could explain that without the faults.
+        if own.is_surely_worse() && !alike.is_empty() && alike.iter().all(|other| other.is_tolerable()) {
+            return Retry { outcome: RetryOutcome::Failed, ..self };
+        }
+        let sample = Sample { before: sum(alike.into_iter().map(Sample::as_control)), late: own.late };
         self.outcome = if sample.is_surely_worse() {
             RetryOutcome::Failed
         } else if sample.before.trials == 0 || !sample.is_tolerable() {

@@ -10,7 +10,7 @@ const CHANCE_MAX: f64 = 1e-7;
 const TOLERATED_FACTOR: f64 = 1.5;
 const TOLERATED_ODDS: f64 = 0.05;
 /// A few successes do not show that a request never fails. So one further try counts, with this share of a failure.
-const ASSUMED_FAILURES: f64 = 0.2;
+const ASSUMED_FAILURES: f64 = 0.05;
 
 /// The failures of one kind of request among its tries.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]

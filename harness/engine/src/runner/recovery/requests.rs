@@ -146,6 +146,9 @@ impl TestRun<'_> {
             while retry.outcome == RetryOutcome::Worked && tries.next().await {
                 self.request_until_success(&mut retry, clock).await;
             }
+            if retry.outcome == RetryOutcome::Failed {
+                retry.outcome = RetryOutcome::NotRepeatable;
+            }
             retries.push(retry);
         }
         retries

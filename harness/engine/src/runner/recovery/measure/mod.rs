@@ -81,9 +81,10 @@ impl Measure<'_> {
         let (mut retries, ()) = tokio::try_join!(biased; decided, self.load.run(generator, &stopped))?;
         // A command that hangs shows that only when the load has stopped.
         for Standing { retry, .. } in self.standings() {
-            if retry.outcome == RetryOutcome::Failed && retry.sample.is_none() {
+            let is_known = retries.iter().any(|earlier| earlier.ability == retry.ability && earlier.sample.is_none());
+            if retry.outcome == RetryOutcome::Failed && retry.sample.is_none() && !is_known {
                 retries.retain(|earlier| earlier.ability != retry.ability);
-                retries.insert(0, self.unless_checks_explain(retry));
+                retries.push(self.unless_checks_explain(retry));
             }
         }
         Ok(retries)
