@@ -6,7 +6,6 @@ import socket
 import socketserver
 import sys
 import threading
-import zlib
 
 NAME, DATA, HOSTS = sys.argv[1], sys.argv[2], sys.argv[3].split(",")
 PORT = 7000
@@ -76,8 +75,8 @@ def through_n1(answer):
 
 def is_restarted():
     """Returns whether an earlier process of this node has called this function."""
-    # A control run starts in the same working directory, and must not see the marks of its test.
-    mark = f"{NAME}.{zlib.crc32(DATA.encode())}.started"
+    # Each run has its own /tmp, so a control run does not see the marks of its test.
+    mark = f"/tmp/{NAME}.started"
     exists = os.path.exists(mark)
     open(mark, "w").close()
     return exists
