@@ -26,9 +26,13 @@ pub fn judge(
     (worst(results.values()), results)
 }
 
+/// The runner's checker of health checks. A service that has stayed unhealthy may only be late.
+#[doc(hidden)]
+pub const HEALTH: &str = "health";
+
 /// Returns whether a checker enforces a gate (exit code 3: safe, but not good enough), and not safety (exit code 1).
 pub fn is_gate(checker: &str) -> bool {
-    GATES.contains(&checker)
+    GATES.contains(&checker) || checker == HEALTH
 }
 
 /// Returns the worst verdict of the checkers that are not gates. It says whether the system was safe.

@@ -83,7 +83,7 @@ fn a_node_without_a_health_check_has_to_open_its_port_again() {
         let script = format!("sleep 2; [ -e again ] && {again}; {LISTEN}");
         with_fault(stack(&[("web", &script, "")]), "nemesis = 'kill'")
     };
-    assert_says(&restarted(IDLE), SCHEDULE, 1, &["n1 (web) stayed unhealthy", "port 7000"]);
+    assert_says(&restarted(IDLE), SCHEDULE, 3, &["n1 (web) stayed unhealthy", "port 7000"]);
     assert_says(&restarted("exit 0"), SCHEDULE, 1, &["ended by itself"]);
     assert_says(&restarted("sleep 12"), SCHEDULE, 0, &[]);
     assert_says(&restarted("sed -i s/7000/7001/ server.py"), SCHEDULE, 0, &[]);
@@ -97,7 +97,7 @@ fn a_node_without_a_port_may_exit_with_0_but_may_not_keep_failing() {
         with_fault(stack(&[("worker", script, keys), ("other", IDLE, "")]), "nemesis = 'kill'")
     };
     let quits = format!("[ -e again ] && exit 0; {IDLE}");
-    assert_says(&worker(&quits, "supervised = 'on-failure'"), SCHEDULE, 0, &["the rule `completed` excused a node"]);
+    assert_says(&worker(&quits, "supervised = 'on-failure'"), SCHEDULE, 3, &["exited with 0 after a fault"]);
     assert_says(&worker("sleep 2", "supervised = true"), "--nemesis kill", 0, &[]);
     let fails = format!("[ -e again ] && sleep 2 && echo locked && exit 1; {IDLE}");
     let system = worker(&fails, "supervised = 'on-failure'");
@@ -133,7 +133,7 @@ fn a_service_that_stays_unhealthy_is_accused_and_a_slow_one_is_not() {
         stack(&[("db", IDLE, ""), ("web", &script, &ready)])
     };
     let fails = "echo no connection; exit 1";
-    assert_says(&paused(":", fails), "", 1, &["n2 (web) stayed unhealthy", "no connection"]);
+    assert_says(&paused(":", fails), "", 3, &["n2 (web) stayed unhealthy", "no connection"]);
     assert_says(&paused(":", "exec sleep 999"), "--nemesis pause", 1, &["did not end within"]);
     assert_says(&paused(":", "exec sleep 22"), "--nemesis pause", 0, &[]);
     let slow = paused("sleep 25; rm sick", fails);
@@ -142,7 +142,7 @@ fn a_service_that_stays_unhealthy_is_accused_and_a_slow_one_is_not() {
     assert_says(&slow, "--time-limit 9s", 0, &["not every nemesis hit these roles: db, web"]);
 
     let said =
-        paused(":", fails).run("search --system system.toml --deterministic --nemesis pause --trials 8 --seed 1", 1);
+        paused(":", fails).run("search --system system.toml --deterministic --nemesis pause --trials 8 --seed 1", 3);
     assert!(said.contains("stayed unhealthy"), "{said}");
 }
 
@@ -170,7 +170,7 @@ fn doctor_names_a_service_that_its_supervisor_keeps_restarting() {
 fn a_service_that_fails_some_seconds_after_its_restart_is_noticed() {
     let ready = "ready = ['test', '!', '-e', '{data}/sick']";
     let late = stack(&[("web", &format!("[ -e again ] && sleep 8 && : > sick; {IDLE}"), ready)]);
-    assert_says(&with_fault(late, "nemesis = 'kill'"), SCHEDULE, 1, &["stayed unhealthy"]);
+    assert_says(&with_fault(late, "nemesis = 'kill'"), SCHEDULE, 3, &["stayed unhealthy"]);
 }
 
 #[test]
@@ -218,8 +218,8 @@ fn a_health_check_keeps_to_its_interval() {
         with_fault(stack(&[("api", &script, &keys)]).file("check.sh", check), "nemesis = 'kill'")
     };
     assert_says(&limited("20s", "sleep 3"), "--nemesis kill,pause", 0, &[]);
-    assert_says(&limited("1s", "sleep 3"), "--nemesis kill,pause", 1, &["stayed unhealthy"]);
-    assert_says(&limited("20s", "[ -e again ] && : > locked"), SCHEDULE, 1, &["stayed unhealthy for 3m20s"]);
+    assert_says(&limited("1s", "sleep 3"), "--nemesis kill,pause", 3, &["stayed unhealthy"]);
+    assert_says(&limited("20s", "[ -e again ] && : > locked"), SCHEDULE, 3, &["stayed unhealthy for 3m20s"]);
     assert_says(&limited("1h", "sleep 3"), SCHEDULE, 0, &["ran only at its starts"]);
     // The checks come after 6.4 s and 12.8 s.
     assert_says(&limited("20s", "sleep 7").node("start_limit = '8s'"), SCHEDULE, 0, &[]);

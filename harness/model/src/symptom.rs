@@ -40,6 +40,12 @@ impl Symptom {
         !is_gate(&self.checker) && self.checker != RECOVERY
     }
 
+    /// Returns whether the system has not come back after the faults, which no load explains.
+    #[doc(hidden)]
+    pub fn is_of_recovery(&self) -> bool {
+        self.checker == RECOVERY || self.checker == crate::test::HEALTH
+    }
+
     /// Returns the symptoms in the results of a run, each with the time at which it was first seen, in ns since the
     /// start of the workload, if that is known. Violations that clients saw come before those found in the nodes'
     /// traces, because they are more informative. If a run failed with the exit code for a missed limit but no checker

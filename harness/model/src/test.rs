@@ -338,7 +338,7 @@ pub const ANY_READS: &str = "any";
 
 /// The name of the workload that only runs the health checks of the nodes, and that of its checker.
 #[doc(hidden)]
-pub const HEALTH: &str = "health";
+pub const HEALTH: &str = crate::checker::judge::HEALTH;
 
 /// A file that describes a system.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

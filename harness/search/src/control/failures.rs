@@ -3,7 +3,6 @@
 use super::doubts::Control;
 use crate::{
     checker::{CheckResult, Results, Verdict, Violation, Witness},
-    symptom::RECOVERY,
     verdict::{Accusation, Evidence},
 };
 
@@ -11,7 +10,7 @@ use crate::{
 /// there was any. Other limits are left out, because a busy machine may miss them.
 pub(super) fn adopt(control: &Control, folder: &str, evidence: &mut Evidence, results: &mut Results) -> bool {
     let mut failures = control.evidence.standing();
-    failures.retain(|failure| !failure.is_limit() || failure.checker == RECOVERY);
+    failures.retain(|failure| !failure.is_limit() || failure.symptom().is_of_recovery());
     failures.retain(|failure| !evidence.standing().iter().any(|own| own.is_same_bug(failure)));
     for failure in &failures {
         let summary = format!("{} (in a control run without faults)", failure.summary);

@@ -1,7 +1,7 @@
 //! Shrinks a recorded run: chooses the symptoms and the starts, and keeps a run of the result.
 
 use super::{
-    Controls, Ending, NeededFeatures, RECOVERY, Scenario, Settings, Shrunk, Symptom, Tempo, TrialRunner,
+    Controls, Ending, NeededFeatures, Scenario, Settings, Shrunk, Symptom, Tempo, TrialRunner,
     features::FeatureReduction, pause_trials::PauseTrials, pauses, shrink, trials::Trials,
 };
 use crate::{
@@ -72,8 +72,7 @@ impl Shrinking {
         }
         // A trial of a search comes back for certain if nothing is changed, so that is tried before any part of it.
         let seen_ns = seen_ns.filter(|_| !test.is_cued());
-        if profile.recovers_in_fail_over && !test.is_cued() && !wanted.iter().any(|symptom| symptom.checker == RECOVERY)
-        {
+        if profile.recovers_in_fail_over && !test.is_cued() && !wanted.iter().any(Symptom::is_of_recovery) {
             test.recovery_ms = test.recovery_ms.min(test.fail_over().as_millis() as u64);
         }
         let each = if !test.deterministic && test.rate.is_some_and(|rate| rate <= CALM) { 2 } else { 1 };

@@ -1,6 +1,6 @@
 //! The checker `health`: after the faults, the health check of each service has to succeed again.
 
-use super::restart_loop;
+use super::{damage, restart_loop};
 use crate::{
     checker::{CheckResult, Violation, Witness},
     cluster::{
@@ -12,7 +12,7 @@ use crate::{
     runner::{Clock, check::facts::Progress},
     span::Span,
     test::HEALTH,
-    verdict::{Gap, Identity, Judged, Origin, Topic},
+    verdict::{Gap, Identity, Judged, Origin, Shortfall, Topic},
     words::{plural, role_name},
 };
 use std::time::Duration;
@@ -50,7 +50,8 @@ pub(super) async fn check(cluster: &Cluster, nodes: &[String], clock: Clock, pro
     }
 
     // A service may need the one that has the damage.
-    let has_damage = cluster.nodes().iter().any(|node| cluster.has_damaged_data(node) || !nodes.contains(node));
+    let has_damage =
+        damage::excuses_all(cluster, Shortfall::Unhealthy) || cluster.nodes().iter().any(|node| !nodes.contains(node));
     let is_accused = !unhealthy.is_empty() && !has_damage;
     if unhealthy.is_empty() && !has_damage && !cluster.has_crashed_node() {
         let services = nodes.iter().filter(|node| is_only_check || cluster.role_spec(node).must_regain_health);
@@ -114,7 +115,7 @@ fn violation(unhealthy: &Unhealthy, cluster: &Cluster, clock: Clock) -> (Violati
     let violation = Violation {
         property: format!("Health of {role}"),
         summary: format!(
-            "{node} ({}) stayed unhealthy for {limit}: {}",
+            "{node} ({}) stayed unhealthy for {limit} (--recovery): {}",
             cluster.test().role_name(node),
             last_line(error)
         ),

@@ -11,7 +11,6 @@ use crate::{
         worlds::record,
     },
     series::{Outcome, Proposal},
-    shrink::RECOVERY,
     verdict::TroubleKind,
 };
 
@@ -37,7 +36,7 @@ impl Search<'_> {
         };
         let decisions = judge(task, &facts);
         let (limits, excused): (Vec<&Observed>, Vec<_>) =
-            decisions.limits.iter().partition(|limit| task.is_bearable() || limit.symptom.checker == RECOVERY);
+            decisions.limits.iter().partition(|limit| task.is_bearable() || limit.symptom.is_of_recovery());
         let violations = decisions.violations.iter().filter(|it| self.state.is_new(it, &proposal.test.features));
         let limits =
             limits.into_iter().filter(|it| self.state.is_new(it, &proposal.test.features) || !self.is_known(it));

@@ -2,11 +2,7 @@
 //! symptom is replayed once without these nemeses. What this *control* shows counts as in any other trial.
 
 use crate::search::{Observed, Search, State, triage::saved};
-use crate::{
-    exit::Failure,
-    series::Proposal,
-    shrink::{RECOVERY, cut::without},
-};
+use crate::{exit::Failure, series::Proposal, shrink::cut::without};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
@@ -20,7 +16,7 @@ pub struct Control {
 impl Control {
     /// Returns whether the system has to bear its load. Only then can the limit that it looks for be a finding.
     pub fn is_bearable(&self) -> bool {
-        !self.observed.symptom.is_safety() && self.observed.symptom.checker != RECOVERY
+        !self.observed.symptom.is_safety() && !self.observed.symptom.is_of_recovery()
     }
 
     /// Returns whether it makes the other one needless.

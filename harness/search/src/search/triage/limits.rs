@@ -16,7 +16,6 @@ use crate::{
         },
     },
     series::Proposal,
-    shrink::RECOVERY,
     span::TIME_LIMIT_MAX,
     statistics::Rate,
     store::{RunDir, read_json},
@@ -77,7 +76,7 @@ impl Search<'_> {
     ) -> Result<(), Failure> {
         // No load explains a cluster or a node that does not come back after it.
         let (limits, excused): (Vec<_>, Vec<_>) =
-            limits.into_iter().partition(|limit| is_bearable || limit.symptom.checker == RECOVERY);
+            limits.into_iter().partition(|limit| is_bearable || limit.symptom.is_of_recovery());
         shown.limit =
             excused.first().map(|limit| (Undecided::Overloaded, limit.summary.clone())).or(shown.limit.take());
         let (known, limits): (Vec<_>, Vec<_>) = limits.into_iter().partition(|limit| self.is_known(limit));
@@ -90,7 +89,7 @@ impl Search<'_> {
         }
         self.state.last_doubt += 1;
         let (number, head) = (self.state.last_doubt, format!("{}\n{}", first.signature, first.summary));
-        let is_after_load = has_served && limits.iter().any(|limit| limit.symptom.checker == RECOVERY);
+        let is_after_load = has_served && limits.iter().any(|limit| limit.symptom.is_of_recovery());
         let doubt = Doubt {
             number,
             limits,
