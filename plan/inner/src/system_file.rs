@@ -204,8 +204,10 @@ mod tests {
         let mut blocks: Vec<&str> =
             page.split("```toml\n").skip(1).filter_map(|rest| rest.split("```").next()).collect();
         read(blocks[0]).map(drop).expect("the smallest file");
-        let with_job = blocks.iter().position(|block| block.contains("job = true")).expect("an example of a job");
-        read(blocks.remove(with_job)).map(drop).expect("the file with a job");
+        for key in ["job = true", "health_schedule =", "post_start =", "exempt ="] {
+            let whole_file = blocks.iter().position(|block| block.contains(key)).expect(key);
+            read(blocks.remove(whole_file)).map(drop).expect(key);
+        }
         let whole = blocks[1..].concat().replace("[node]\n", "[node]\nleader = [\"a\"]\n") + CLIENT;
         let system = read(&whole).expect("all other blocks together");
         assert_eq!(

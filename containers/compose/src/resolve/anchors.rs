@@ -8,7 +8,6 @@ use std::{
     mem::MaybeUninit,
     ops::Range,
 };
-use unsafe_libyaml as libyaml;
 
 pub fn with_unique_names(text: &str) -> String {
     let tokens = anchors_and_aliases(text);
@@ -36,26 +35,26 @@ pub fn with_unique_names(text: &str) -> String {
 #[allow(unsafe_code)]
 fn anchors_and_aliases(text: &str) -> Vec<Range<usize>> {
     let mut tokens = Vec::new();
-    let mut parser = MaybeUninit::<libyaml::yaml_parser_t>::uninit();
+    let mut parser = MaybeUninit::<unsafe_libyaml::yaml_parser_t>::uninit();
     let parser = parser.as_mut_ptr();
     // SAFETY: the parser is initialised first, never moves, and is deleted before the text. A token is read only after the
     // scanner has filled it, and is then deleted once.
     unsafe {
-        assert!(libyaml::yaml_parser_initialize(parser).ok, "only a lack of memory fails");
-        libyaml::yaml_parser_set_encoding(parser, libyaml::YAML_UTF8_ENCODING);
-        libyaml::yaml_parser_set_input_string(parser, text.as_ptr(), text.len() as u64);
-        let mut token = MaybeUninit::<libyaml::yaml_token_t>::uninit();
+        assert!(unsafe_libyaml::yaml_parser_initialize(parser).ok, "only a lack of memory fails");
+        unsafe_libyaml::yaml_parser_set_encoding(parser, unsafe_libyaml::YAML_UTF8_ENCODING);
+        unsafe_libyaml::yaml_parser_set_input_string(parser, text.as_ptr(), text.len() as u64);
+        let mut token = MaybeUninit::<unsafe_libyaml::yaml_token_t>::uninit();
         let token = token.as_mut_ptr();
-        while libyaml::yaml_parser_scan(parser, token).ok {
+        while unsafe_libyaml::yaml_parser_scan(parser, token).ok {
             let (kind, bytes) = ((*token).type_, (*token).start_mark.index as usize..(*token).end_mark.index as usize);
-            libyaml::yaml_token_delete(token);
+            unsafe_libyaml::yaml_token_delete(token);
             match kind {
-                libyaml::YAML_ANCHOR_TOKEN | libyaml::YAML_ALIAS_TOKEN => tokens.push(bytes),
-                libyaml::YAML_STREAM_END_TOKEN | libyaml::YAML_NO_TOKEN => break,
+                unsafe_libyaml::YAML_ANCHOR_TOKEN | unsafe_libyaml::YAML_ALIAS_TOKEN => tokens.push(bytes),
+                unsafe_libyaml::YAML_STREAM_END_TOKEN | unsafe_libyaml::YAML_NO_TOKEN => break,
                 _ => {}
             }
         }
-        libyaml::yaml_parser_delete(parser);
+        unsafe_libyaml::yaml_parser_delete(parser);
     }
     tokens
 }

@@ -128,8 +128,10 @@ proptest! {
     }
 }
 
+type PaxRecord<'a> = (&'a str, &'a [u8]);
+
 /// Returns the entries, each after a header with its records.
-fn with_records(entries: &[(&[(&str, &[u8])], Item)]) -> Vec<u8> {
+fn with_records(entries: &[(&[PaxRecord<'_>], Item)]) -> Vec<u8> {
     let mut layer = Vec::new();
     for (records, item) in entries {
         let mut extension = tar::Builder::new(Vec::new());

@@ -150,7 +150,7 @@ mod tests {
 
     #[test]
     fn the_manual_has_each_shortfall_with_the_damage_that_excuses_it() {
-        let manual = include_str!("../../../../docs/reference/verdicts.md");
+        let manual = include_str!("../../../../docs/reference/checkers.md");
         for shortfall in
             Shortfall::OUTAGES.into_iter().chain([Shortfall::GaveUp, Shortfall::Unhealthy, Shortfall::Worse])
         {

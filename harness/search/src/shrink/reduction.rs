@@ -22,6 +22,9 @@ const REPLAYS: u32 = 5;
 const ROUNDS_MAX: u32 = 4;
 /// The length of the second try of a candidate. A longer one would leave a search no time for its replays.
 const RETRY: Duration = Duration::from_secs(40);
+/// The chance at which a saved test may miss its finding, unless it would take longer than [`SAVED_MAX`].
+const MISS: f64 = 0.05;
+const SAVED_MAX: Duration = Duration::from_secs(300);
 
 /// A trial of a reduction.
 #[derive(Clone, Debug, PartialEq)]
@@ -125,6 +128,14 @@ impl Reduction {
         causes(&attempt.round.faults).len() + 1 == causes(&self.best.round.faults).len()
     }
 
+    /// Returns the number of rounds that a test of one run needs, at the lowest rate that fits the replays so far. Only
+    /// programs for earlier releases ask for it.
+    pub fn rounds_to_save(&self) -> u32 {
+        let chance = if self.is_exact { 0.0 } else { self.replays.interval().0 }.max(1e-3);
+        let rounds = self.best.rounds * (MISS.ln() / (1.0 - chance).ln()).ceil() as u32;
+        rounds.min(SAVED_MAX.div_duration_f64(self.best.round.length) as u32).max(self.best.rounds)
+    }
+
     fn next_part(&self) -> Option<(Attempt, Vec<usize>)> {
         let chosen = self.other_nemeses().into_iter().chain(self.reducer.next().map(|cut| cut.kept));
         let chosen = chosen.filter(|_| self.tried.len() < CANDIDATES_MAX);
@@ -214,13 +225,14 @@ mod tests {
         assert_eq!(described(&round.repeated(*rounds))[2..], ["partition 5", "kill 5"]);
         assert_eq!(round.repeated(2)[3].when[0], Wait::Begun(2));
         assert!(reduction.is_shrunk());
-        assert_eq!(reduction.replays, Rate { shown: 5, trials: 5 });
+        assert_eq!((reduction.replays, reduction.rounds_to_save()), (Rate { shown: 5, trials: 5 }, 8));
     }
 
     #[test]
-    fn a_finding_that_does_not_come_back_keeps_its_faults() {
+    fn a_finding_that_does_not_come_back_keeps_its_faults_and_gets_many_rounds() {
         let reduction = reduced(5, |_| false);
         assert_eq!(described(&reduction.best.round.faults), ["pause 1", "partition 4", "kill 4"]);
+        assert_eq!(reduction.rounds_to_save(), 42, "more would take too long");
     }
 
     #[test]

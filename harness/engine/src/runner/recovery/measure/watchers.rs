@@ -34,7 +34,10 @@ pub(crate) fn series(operations: &[&Operation], concurrency: u64, calm: &Calm) -
                 Watcher { writes: &writes, calm, got: BTreeSet::new(), checked: 0, empty_answers: 0, last_news: 0 };
             let answered = watches.iter().filter(|watch| watch.outcome == Outcome::Ok);
             let tries = Vec::from_iter(answered.filter_map(|watch| watcher.judge(watch)));
-            all.push(Series { is_awaited: true, ..Series::new(ability, tries, calm) });
+            // A stream may deliver only to clients that wait for longer than those of the workload do.
+            if !watcher.got.is_empty() {
+                all.push(Series { is_awaited: true, ..Series::new(ability, tries, calm) });
+            }
         }
     }
     all

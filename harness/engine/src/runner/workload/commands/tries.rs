@@ -21,10 +21,12 @@ use std::{
     time::Instant,
 };
 
+/// The end and the answer of each try, by its beginning and its process.
+type Answers = BTreeMap<(Instant, u32), (Instant, Answer)>;
+
 #[derive(Default)]
 pub(super) struct Tries {
-    /// The end and the answer of each try, by its beginning and its process.
-    all: BTreeMap<Ability, BTreeMap<(Instant, u32), (Instant, Answer)>>,
+    all: BTreeMap<Ability, Answers>,
     /// The commands that have not ended in the workload. The rule `endless` judges them.
     pub endless: BTreeSet<String>,
 }
