@@ -137,3 +137,43 @@ fn a_failure_that_comes_without_faults_too_is_a_violation() {
     let said = simulate((system, "--rate 10"), 0, 1);
     assert!(said.contains("serial_driver_a failed: busy") && said.contains("without faults"), "{said}");
 }
+
+fn after_restart(driver: &str, check: &str) -> (SmallSystem, &'static str) {
+    let description =
+        "node = { command = ['sh', '-c', 'mkdir /tmp/{name} || : >/tmp/again; exec sleep 999'], ready = ['true'] }";
+    (machine(description, &[("serial_driver_a", driver), ("eventually_a", check)]), "--rate 10")
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_driver_that_waits_for_its_service_is_late_unless_it_is_always_slow() {
+    let said = simulate(after_restart("[ ! -e /tmp/again ] || ! mkdir /tmp/once || sleep 9", ""), 0, 3);
+    assert!(said.contains("it succeeded only after 9s"), "{said}");
+    simulate(after_restart("sleep 9", ""), 0, 0);
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn only_a_check_that_causes_an_unexpected_failure_excuses_it() {
+    let once =
+        |file| format!("[ ! -e /tmp/{file} ] || ! mkdir /tmp/once 2>/dev/null || {{ echo the sum is wrong; exit 1; }}");
+    let wrong = format!("[ -e /tmp/checked ] || exit 0; {}", once("again"));
+    assert!(simulate(after_restart(&wrong, ": >/tmp/checked"), 0, 2).contains("the sum is wrong"));
+    simulate(after_restart(&once("checked"), ": >/tmp/checked"), 0, 0);
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn each_failed_check_of_a_script_is_a_violation_of_its_own() {
+    let (system, options) = after_restart("", "echo FAIL: money has vanished; echo FAIL: an order is missing; exit 1");
+    system.simulate(&format!("{options} --nemesis none --time-limit 1s"), 1);
+    assert_eq!(system.results()["checkers"]["commands"]["violations"].as_array().map(Vec::len), Some(2));
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_store_that_refuses_most_requests_comes_up() {
+    let server = "store, count = in_memory(), iter(range(10**9))
+serve(lambda it: error(11, 'busy') if next(count) % 5 else store(it))";
+    SmallSystem::new(server).simulate("--nemesis none --time-limit 3s --workload set", 0);
+}

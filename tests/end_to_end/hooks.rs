@@ -47,7 +47,7 @@ fn a_hook_that_keeps_failing_shows_in_the_result() {
 #[ignore = "needs a sandbox and Python"]
 fn a_hook_that_a_fault_has_made_fail_is_repeated() {
     let call = "[['bash', '-c', ': > /dev/tcp/{hosts:registry}/7000 && echo called']]";
-    let keys = format!("post_start = {call}\npre_stop = {call}\ndepends_on.registry = 'ready'");
+    let keys = format!("post_start = {call}\npre_stop = {call}\ndepends_on.registry = 'ready'\nsupervised = true");
     let system = stack(&[("api", IDLE, &keys), ("registry", "exec python3 -S server.py", "ready = 'tcp:7000'")])
         .faults(&[
             "nemesis = 'kill', nodes = ['n2'], start = '1s', duration = '2s'",

@@ -101,7 +101,7 @@ fn a_node_without_a_port_may_exit_with_0_but_may_not_keep_failing() {
     assert_says(&worker("sleep 2", "supervised = true"), "--nemesis kill", 0, &[]);
     let fails = format!("[ -e again ] && sleep 2 && echo locked && exit 1; {IDLE}");
     let system = worker(&fails, "supervised = 'on-failure'");
-    assert_says(&system, "--schedule faults.toml --time-limit 40s", 1, &["locked"]);
+    assert_says(&system, "--schedule faults.toml --time-limit 40s", 3, &["locked"]);
 }
 
 #[test]
@@ -134,7 +134,7 @@ fn a_service_that_stays_unhealthy_is_accused_and_a_slow_one_is_not() {
     };
     let fails = "echo no connection; exit 1";
     assert_says(&paused(":", fails), "", 3, &["n2 (web) stayed unhealthy", "no connection"]);
-    assert_says(&paused(":", "exec sleep 999"), "--nemesis pause", 1, &["did not end within"]);
+    assert_says(&paused(":", "exec sleep 999"), "--nemesis pause", 3, &["did not end within"]);
     assert_says(&paused(":", "exec sleep 22"), "--nemesis pause", 0, &[]);
     let slow = paused("sleep 25; rm sick", fails);
     assert_says(&slow, "", 0, &["only the health of the services was checked", "not to fail: db"]);
@@ -188,7 +188,7 @@ fn a_loop_of_exits_with_0_fails_only_if_it_lasts_and_needs_a_fault() {
         format!("[ -e again ] && (( EPOCHSECONDS < $(<lock) + 25 )) && exit; echo $EPOCHSECONDS >lock; {IDLE}");
     assert_says(&killed(&lock_expires), SCHEDULE, 0, &[]);
     let fails = killed(&format!("[ -e again ] || {IDLE}; sleep 8; exit 1"));
-    assert_says(&fails, "--schedule faults.toml --time-limit 50s", 1, &["keeps failing under its supervisor"]);
+    assert_says(&fails, "--schedule faults.toml --time-limit 50s", 3, &["it keeps failing", "--recovery"]);
 }
 
 #[test]

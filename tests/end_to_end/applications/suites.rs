@@ -46,8 +46,12 @@ fn only_expected_errors_pass() {
 #[test]
 #[ignore = "needs a sandbox and Python"]
 fn no_error_is_expected_without_a_fault_and_errors_alone_prove_nothing() {
+    const SKIPPED: &str =
+        r#"echo "<testsuite><testcase name='a'><skipped/></testcase></testsuite>" >"$WHITEWATER_JUNIT""#;
     let system = suite("echo Refused; exit 1").replace("c/serial_driver_a", "7000", "7001");
     system.simulate(OPTIONS, 1);
     let system = system.replace("faults.toml", "start = '1s'", "start = 0");
-    assert_has(&system.simulate(OPTIONS, 4), &["an expected error or a skipped test is no success"]);
+    assert_has(&system.simulate(OPTIONS, 1), &["the test also fails without faults"]);
+    let skipping = system.replace("c/serial_driver_a", "echo Refused; exit 1", SKIPPED);
+    assert_has(&skipping.simulate(OPTIONS, 4), &["an expected error or a skipped test is no success"]);
 }

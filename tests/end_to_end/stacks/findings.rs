@@ -108,7 +108,7 @@ fn without_a_script_a_service_has_to_become_healthy_again() {
     let stack = Stack::new();
     stack.build("plain", &Config::default());
     stack.write("project/compose.yaml", WITH_JOB);
-    let said = stack.test("--deterministic", 1);
+    let said = stack.test("--deterministic", 3);
     assert!(said.contains("web") && said.contains("Connection refused"), "{said}");
     stack.write("project/compose.yaml", &WITH_JOB.replace("mkdir", "mkdir -p"));
     stack.test("--deterministic", 0);
@@ -116,11 +116,11 @@ fn without_a_script_a_service_has_to_become_healthy_again() {
 
 #[test]
 #[ignore = "needs BusyBox and a sandbox"]
-fn a_health_check_that_fails_in_the_end_is_a_violation_although_the_scripts_pass() {
+fn a_health_check_that_fails_in_the_end_misses_a_limit_although_the_scripts_pass() {
     let stack = Stack::new();
     stack.build("plain", &Config::default());
     stack.write("project/compose.yaml", &format!("{WITH_JOB}x-whitewater: {{ commands: {{ on: web }} }}"));
-    for (line, code) in [("true", 0), ("rm -f /site/page", 1)] {
+    for (line, code) in [("true", 0), ("rm -f /site/page", 3)] {
         stack.write("project/commands/serial_driver_work", &format!("#!/bin/sh\n{line}\n"));
         let said = stack.test("--deterministic --commands commands --nemesis pause --time-limit 4s", code);
         assert_eq!(said.contains("404 Not Found"), code == 1, "{said}");

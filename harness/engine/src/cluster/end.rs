@@ -8,7 +8,11 @@ use crate::{
     world::{ChildEnd, Ended, ProcessEnd, ProcessState, UnexpectedExit},
 };
 use simulator::guest::{self, CrashKind, Deadlock};
-use std::{os::unix::process::ExitStatusExt, process::ExitStatus, time::Instant};
+use std::{
+    os::unix::process::ExitStatusExt,
+    process::ExitStatus,
+    time::{Duration, Instant},
+};
 
 #[derive(Clone)]
 pub(crate) struct NodeEnd {
@@ -23,9 +27,17 @@ pub(crate) struct NodeEnd {
     pub status: Option<ExitStatus>,
     pub last_output: String,
     pub facts: EndFacts,
+    /// Whether a fault may have caused it, or the failures that have led to it.
+    pub is_after_fault: bool,
+    /// Whether that is so although its process began when the time for recovery was over.
+    pub has_begun_late: bool,
 }
 
 impl NodeEnd {
+    pub fn is_supervised_failure(&self) -> bool {
+        self.facts.excuse() == Some(Rule::Supervised) && self.status.is_some_and(|status| !status.success())
+    }
+
     /// The main process of a container has the same ID after each start.
     pub fn has_same_process(&self, other: &NodeEnd) -> bool {
         self.pid == other.pid && self.begun == other.begun
@@ -51,14 +63,25 @@ impl NodeEnd {
 }
 
 impl Cluster {
-    pub(super) fn examine_end(&self, end: ProcessEnd, is_changing: bool, is_damaged: bool) -> NodeEnd {
+    pub(super) fn examine_end(
+        &self,
+        end: ProcessEnd,
+        is_changing: bool,
+        is_damaged: bool,
+        earlier: &[NodeEnd],
+    ) -> NodeEnd {
         let ProcessEnd { pid, exit, was_asked_to_end, was_failure_expected } = end;
         let UnexpectedExit { node, status, last_output, noticed } = exit;
         let rules = &self.system.spec().log_rules;
         let is_announced = self.system.capabilities().inspector.has_announced_stop(rules, &node, &last_output)
             && !has_panicked(status, &last_output, rules);
         let begun = self.begun(&node);
-        let has_reason = status.success() || self.may_feel_fault(begun) || self.may_be_early(begun, noticed);
+        // A node that has not stayed up since a fault may only be late. The phase of recovery judges that.
+        let previous = earlier.iter().rfind(|end| end.node == node && end.child.is_none());
+        let is_relapse = previous.is_some_and(|end| end.is_after_fault && end.is_supervised_failure())
+            && noticed - begun <= Duration::from_millis(self.test.recovery_ms);
+        let is_after_fault = self.may_feel_fault(begun) || is_relapse;
+        let has_reason = status.success() || is_after_fault || self.may_be_early(begun, noticed);
         let is_supervised = match self.role_spec(&node).restart {
             Restart::Never => false,
             Restart::OnFailure => !status.success(),
@@ -76,10 +99,21 @@ impl Cluster {
             (Rule::DiskError, self.has_disk_error(&node)),
         ];
         let mut facts = EndFacts::new(Manner::of(status, guest::has_bad_access(pid), &last_output, rules), conditions);
-        let is_exposed =
-            matches!(facts.excuse(), Some(Rule::Announced | Rule::Supervised)) && self.may_feel_fault(begun);
+        let is_exposed = matches!(facts.excuse(), Some(Rule::Announced | Rule::Supervised)) && is_after_fault;
         facts.is_late = is_exposed && !status.success() && !self.may_feel_fault(noticed);
-        NodeEnd { node, pid, child: None, begun, noticed, status: Some(status), last_output, facts }
+        let has_begun_late = !self.may_feel_fault(begun) && is_relapse;
+        NodeEnd {
+            node,
+            pid,
+            child: None,
+            begun,
+            noticed,
+            status: Some(status),
+            last_output,
+            facts,
+            is_after_fault,
+            has_begun_late,
+        }
     }
 
     /// Returns the end if it is a bad access. A parent may handle each other failure of its child.
@@ -92,6 +126,8 @@ impl Cluster {
         let facts = EndFacts::new(manner, []);
         let begun = self.begun(&node);
         Some(NodeEnd {
+            is_after_fault: false,
+            has_begun_late: false,
             node,
             pid: root,
             begun,
@@ -119,6 +155,8 @@ impl Cluster {
     pub(super) fn deadlock(&self, node: &str) -> Option<NodeEnd> {
         let pid = self.pid(node).filter(|pid| guest::deadlock(*pid) == Some(Deadlock::AtLock))?;
         Some(NodeEnd {
+            is_after_fault: false,
+            has_begun_late: false,
             node: node.to_owned(),
             pid,
             child: None,

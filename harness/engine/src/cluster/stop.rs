@@ -101,7 +101,8 @@ impl Cluster {
     pub(crate) fn note_hidden_crash(&self, ended: &Ended, since: Instant) {
         let Some(crash) = self.hidden_crash(ended, since) else { return };
         let mut ends = self.ends();
-        let mut end = self.examine_end(crash, ends.changing.contains(&ended.node), ends.is_damaged(&ended.node));
+        let mut end =
+            self.examine_end(crash, ends.changing.contains(&ended.node), ends.is_damaged(&ended.node), &ends.all);
         // A parent that outlives the signal may abort its children on purpose.
         if end.facts.manner == Manner::Abort && (ended.is_killed || ended.status.code().is_some()) {
             end.facts.conditions.insert(Rule::ChildCrash);
@@ -307,7 +308,7 @@ impl Cluster {
             }
             let exit = ended.exit.clone();
             let is_changing = ends.changing.contains(&exit.node);
-            let end = self.examine_end(ended, is_changing, ends.is_damaged(&exit.node));
+            let end = self.examine_end(ended, is_changing, ends.is_damaged(&exit.node), &ends.all);
             let error = self.disk(&exit.node).and_then(|disk| disk.last_error());
             if self.role_spec(&exit.node).stop_process == StopProcess::Main {
                 self.end_remains(&exit.node);

@@ -1,7 +1,7 @@
 //! The things that a run may leave unchecked, or excuse. A search counts its trials by them.
 
 use super::{Rule, Stall};
-use crate::{checker::raft_messages::NAME as RAFT_MESSAGES, words::role_name};
+use crate::{checker::raft_messages::NAME as RAFT_MESSAGES, test::Ability, words::role_name};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
@@ -28,6 +28,7 @@ pub enum Topic {
     MissingTool { command: String, tool: String },
     StalledCommand { command: String, has_succeeded: bool, stall: Stall },
     NotWorkingAgain { key: String },
+    FailedAfterChecks { ability: Ability },
     UnknownMembers,
     OnlyHealth,
     NoHealthCheck { roles: Vec<String> },
@@ -99,6 +100,7 @@ impl fmt::Display for Topic {
             Topic::StalledCommand { command, has_succeeded: true, stall } => &format!("{command} was stopped: {stall}"),
             Topic::StalledCommand { command, stall, .. } => &format!("{command} never succeeded: {stall}"),
             Topic::NotWorkingAgain { key } => &format!("`{key}` was not seen to work again after the faults"),
+            Topic::FailedAfterChecks { ability } => &format!("{ability} failed unexpectedly after the final checks"),
             Topic::UnknownMembers => "a change of the members was not undone, so not every node had to recover",
             Topic::OnlyHealth => {
                 "only the health of the services was checked, and none of their data or answers; --commands adds a workload"

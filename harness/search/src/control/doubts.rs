@@ -40,6 +40,13 @@ fn clean_exit(gap: &Gap) -> Option<(&str, Rule)> {
     }
 }
 
+fn failed_after_checks(gap: &Gap) -> Option<&Ability> {
+    match &gap.kind {
+        GapKind::Skipped { topic: Topic::FailedAfterChecks { ability } } => Some(ability),
+        _ => None,
+    }
+}
+
 impl Doubts {
     pub fn of(evidence: &Evidence) -> Doubts {
         let has_clean_exit = evidence.gaps.iter().any(|gap| clean_exit(gap).is_some());
@@ -53,7 +60,7 @@ impl Doubts {
         // After a violation, no verdict can be worse.
         let can_worsen = evidence.standing().iter().all(|accusation| accusation.is_limit());
         for retry in evidence.retries.iter().filter(|retry| !matches!(retry.ability, Ability::Request { .. })) {
-            if retry.outcome == RetryOutcome::Suspect {
+            if retry.outcome == RetryOutcome::Suspect && can_worsen {
                 doubts.suspects.push(retry.ability.clone());
             } else if retry.outcome == RetryOutcome::Failed && retry.sample.is_none() {
                 doubts.has_late_failure |= can_worsen;
@@ -61,6 +68,9 @@ impl Doubts {
                 continue;
             }
             doubts.time = doubts.time.max(retry.time.unwrap_or_default());
+        }
+        if can_worsen {
+            doubts.suspects.extend(evidence.gaps.iter().filter_map(failed_after_checks).cloned());
         }
         for end in &evidence.ends {
             let is_late = end.facts.is_late && can_worsen;
@@ -79,7 +89,7 @@ impl Doubts {
         } else if self.has_clean_exit {
             Some("a node has exited with 0 after a fault")
         } else if !self.suspects.is_empty() || self.has_late_failure {
-            Some("something failed long after the faults")
+            Some("something failed after the faults")
         } else {
             None
         }
@@ -95,6 +105,12 @@ impl Doubts {
         if control.evidence.accusations.is_empty() {
             decide_clean_exits(test, &control.evidence, evidence);
         }
+        // One control run cannot rule out that the checks cause such a failure only now and then, so it can only excuse it.
+        let fails_in_control = |ability: &Ability| {
+            let is_alike = |end: &End| end.command == Some(ability.key()) && end.facts.excuse() == Some(Rule::Retried);
+            control.evidence.ends.iter().any(is_alike)
+        };
+        evidence.gaps.retain(|gap| !failed_after_checks(gap).is_some_and(fails_in_control));
         evidence.decide_suspects(&self.suspects, &control.evidence.retries);
     }
 }

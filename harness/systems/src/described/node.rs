@@ -196,7 +196,7 @@ impl Node {
         match &self.pace {
             None => self.check_ready(self.ready_pause(limit)).await,
             Some(pace) if pace.was_ever_ready() => Ok(()),
-            Some(pace) => pace.run(self.check_ready(Duration::ZERO)).await,
+            Some(pace) => Box::pin(pace.run(self.check_ready(Duration::ZERO))).await,
         }
     }
 

@@ -81,6 +81,8 @@ mod tests {
     fn a_node_that_died_by_itself_is_a_violation_and_its_last_words_are_told() {
         let clock = Clock::start().expect("a clock");
         let end = NodeEnd {
+            is_after_fault: false,
+            has_begun_late: false,
             pid: 42,
             child: None,
             facts: EndFacts::new(Manner::Abort, []),

@@ -74,7 +74,13 @@ async fn await_steady(cluster: &Cluster, node: &str, steady: Duration, limit: Du
 pub(crate) async fn watch_supervised(cluster: &Cluster, nodes: &[String]) -> Vec<RecoveryFailure> {
     let limit = Duration::from_millis(cluster.test().recovery_ms);
     let watched = nodes.iter().filter(|node| !damage::excuses(cluster, Shortfall::KeepsFailing, node));
-    let steady = join_all(watched.map(|node| await_steady(cluster, node, limit, limit))).await;
+    let steady = watched.map(|node| async move {
+        match supervised_failures(cluster, node).iter().rfind(|failure| failure.has_begun_late) {
+            Some(late) => Err(not_back(cluster, Shortfall::KeepsFailing, node, &keeps_failing(late))),
+            None => await_steady(cluster, node, limit, limit).await,
+        }
+    });
+    let steady = join_all(steady).await;
     steady.into_iter().filter_map(Result::err).collect()
 }
 
@@ -91,10 +97,7 @@ pub(super) fn ended_after_faults(cluster: &Cluster, is_healed: bool) -> Vec<Gap>
 }
 
 fn supervised_failures(cluster: &Cluster, node: &str) -> Vec<NodeEnd> {
-    let is_failure = |end: &NodeEnd| {
-        end.node == node && end.facts.excuse() == Some(Rule::Supervised) && end.status.is_some_and(|it| !it.success())
-    };
-    cluster.node_ends().into_iter().filter(is_failure).collect()
+    cluster.node_ends().into_iter().filter(|end| end.node == node && end.is_supervised_failure()).collect()
 }
 
 fn keeps_failing(last: &NodeEnd) -> String {

@@ -25,7 +25,7 @@ use crate::{
     lock,
     runner::{
         Clients, Phase, RunError,
-        check::facts::Progress,
+        check::{facts::Progress, integrity},
         workload::{
             actors::{Core, Ending, Resumption},
             clients::told,
@@ -43,6 +43,9 @@ use std::{
     time::{Duration, Instant},
 };
 use tokio::{sync::watch, time::timeout};
+
+/// How long the cluster may refuse new clients before some of the workload's own make room.
+const ROOM_WAIT: Duration = Duration::from_millis(500);
 
 impl TestRun<'_> {
     pub(crate) async fn recover(
@@ -158,13 +161,19 @@ struct Recovery<'a> {
 impl Recovery<'_> {
     async fn await_service(&mut self) {
         let mut served = pin!(self.run.await_core(&self.core));
-        self.served = match timeout(Duration::from_millis(self.run.test.recovery_ms) / 2, &mut served).await {
-            Ok(served) => served,
-            Err(_) => {
-                // The idle clients may hold all connections that the server allows.
-                self.clients.dismiss_unneeded(&mut self.kept);
-                served.await
+        // The idle clients may hold all connections that a server allows. First one for each node makes room, and then all do.
+        let recovery = Duration::from_millis(self.run.test.recovery_ms);
+        let mut result = None;
+        for (wait, count) in [(ROOM_WAIT.min(recovery / 4), self.clients.homes), (recovery / 4, usize::MAX)] {
+            if let Ok(served) = timeout(wait, &mut served).await {
+                result = Some(served);
+                break;
             }
+            self.clients.dismiss_unneeded(&mut self.kept, count);
+        }
+        self.served = match result {
+            Some(result) => result,
+            None => served.await,
         };
         if let Err(error) = &self.served {
             self.failures.push(Shortfall::NotServing.failure(error.sentence.clone()));
@@ -252,12 +261,15 @@ impl Recovery<'_> {
         // A control run takes the place of one whose last fault is healed at the end.
         let middle = if asked.is_empty() { end / 2 } else { end };
         let calm = &Calm::new(faults, middle, end..clock.now(), run.test.recovery_ms * 1_000_000);
+        // The user needs the data as it is, and the verdict cannot get worse.
+        let damage = run.auditor().and_then(|auditor| integrity::failure(auditor.so_far(), run.test, faults));
+        let has_violation = damage.is_some() || self.progress.early_stop.is_some();
         let requests = run.retry_requests(faults, clock);
         let load = run.actors.resume(Resumption { clients: self.clients, calm, kept: mem::take(&mut self.kept) })?;
         let measured = async {
             let Some(load) = load.as_deref() else { return Ok(requests.await) };
             let measure = Measure { load, calm, clock, asked };
-            if !load.may_run() {
+            if !load.may_run() || has_violation {
                 Ok(measure.without_load(RetryOutcome::Withheld))
             } else if !run.are_undone(faults) {
                 Ok([measure.without_load(RetryOutcome::NotHealed), requests.await].concat())

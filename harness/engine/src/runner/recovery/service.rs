@@ -82,6 +82,8 @@ pub(crate) async fn await_service(
             let (mut client, mut starting) = (new_client(), Duration::ZERO);
             let mut last = NotServed::default();
             let (mut patience, mut key) = (timeout, KEY);
+            // A system that refuses most requests would seldom serve a write and a read in a row.
+            let mut has_written = false;
             for attempt in 0.. {
                 let begun = Instant::now();
                 let (is_ready, took) = (client.prepare().await, begun.elapsed());
@@ -90,11 +92,15 @@ pub(crate) async fn await_service(
                 // A request that is never answered must leave time for another one.
                 patience = if last.has_timed_out { (2 * patience).min(left / 2).max(timeout) } else { timeout };
                 let timeout = patience.min(left.max(PAUSE));
-                match serves(&mut *client, &operations(kind, key, attempt * concurrency + process), timeout).await {
+                let mut left = operations(kind, key, attempt * concurrency + process);
+                left.drain(..usize::from(has_written));
+                let count = left.len();
+                match serves(&mut *client, &mut left, timeout).await {
                     Ok(()) => drop(success.send(start.elapsed().saturating_sub(starting))),
                     Err(error) => {
+                        has_written = (has_written || left.len() < count) && error.outcome != Some(Outcome::Ok);
                         // The error of a client program does not say whether the key was the reason.
-                        if !client.moves_on() && !error.has_timed_out {
+                        if !client.moves_on() && !error.has_timed_out && !has_written {
                             key = if key == KEY { PLAIN_KEY } else { KEY };
                         }
                         last = error;
@@ -121,11 +127,15 @@ pub(crate) async fn await_service(
     }
 }
 
-async fn serves(client: &mut dyn Client, operations: &[Invocation], timeout: Duration) -> Result<(), NotServed> {
-    for operation in operations {
+/// Removes each operation that has succeeded.
+async fn serves(client: &mut dyn Client, operations: &mut Vec<Invocation>, timeout: Duration) -> Result<(), NotServed> {
+    while let Some(operation) = operations.first() {
         let Answer { node, completion, .. } = client.call(operation, timeout).await;
         let error = match completion.outcome {
-            Outcome::Ok if operation.f != "read" || completion.value != operation.value => continue,
+            Outcome::Ok if operation.f != "read" || completion.value != operation.value => {
+                operations.remove(0);
+                continue;
+            }
             Outcome::Ok => "a read does not return what was written".to_owned(),
             _ => completion.error.unwrap_or_default(),
         };

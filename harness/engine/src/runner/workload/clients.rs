@@ -140,10 +140,10 @@ impl Clients {
         slots.map(|(slot, process)| kept.remove(&slot).unwrap_or_else(|| (process, self.client(process)))).collect()
     }
 
-    /// Ends the kept clients that are neither subscribed, nor programs that the user wants to be reused.
-    pub(crate) fn dismiss_unneeded(&self, kept: &mut Kept) {
+    /// Ends up to `count` kept clients that are neither subscribed, nor programs that the user wants to be reused.
+    pub(crate) fn dismiss_unneeded(&self, kept: &mut Kept, count: usize) {
         if self.workload.kind() != OperationKind::Watch {
-            kept.retain(|_, (process, client)| client.continue_as(*process));
+            kept.extract_if(.., |_, (process, client)| !client.continue_as(*process)).take(count).for_each(drop);
         }
     }
 

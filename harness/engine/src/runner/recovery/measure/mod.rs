@@ -82,7 +82,7 @@ impl Measure<'_> {
         // A command that hangs shows that only when the load has stopped.
         for Standing { retry, .. } in self.standings() {
             let is_known = retries.iter().any(|earlier| earlier.ability == retry.ability && earlier.sample.is_none());
-            if retry.outcome == RetryOutcome::Failed && retry.sample.is_none() && !is_known {
+            if is_forbidden(&retry) && !is_known {
                 retries.retain(|earlier| earlier.ability != retry.ability);
                 retries.push(self.unless_checks_explain(retry));
             }
@@ -97,7 +97,7 @@ impl Measure<'_> {
         for (series, Standing { retry, .. }) in
             all.iter().zip(rule::judge(&all, self.calm, self.clock.now(), |_| false))
         {
-            if retry.outcome == RetryOutcome::Failed && retry.sample.is_none() {
+            if is_forbidden(&retry) {
                 retries.push(retry);
             } else if series.has_ended_with_failure() {
                 retries.push(Retry { outcome: reason, sample: None, ..retry });
@@ -140,4 +140,9 @@ impl Measure<'_> {
         }
         retry
     }
+}
+
+/// Returns whether a single try has decided against a kind.
+fn is_forbidden(retry: &Retry) -> bool {
+    matches!(retry.outcome, RetryOutcome::Failed | RetryOutcome::Suspect) && retry.sample.is_none()
 }

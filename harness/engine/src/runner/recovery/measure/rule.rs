@@ -49,7 +49,11 @@ pub(super) fn judge(all: &[Series], calm: &Calm, now: u64, is_sampled: impl Fn(&
         let own_quota = (quota * series.count / busiest.count.max(1)).max(QUOTA_MIN);
         let judge = Judge { series, calm, now, quota: own_quota };
         standings.push(match judge.forbidden_failure() {
-            Some(failure) => Standing { retry: retry(series, RetryOutcome::Failed, Some(failure)), is_final: true },
+            Some(failure) => {
+                let is_delay = failure.failure() == Some(Failure::Delay);
+                let outcome = if is_delay { RetryOutcome::Suspect } else { RetryOutcome::Failed };
+                Standing { retry: retry(series, outcome, Some(failure)), is_final: true }
+            }
             None if is_sampled(series) => judge.sample(),
             None if judge.has_passed(is_load_enough) => {
                 Standing { retry: retry(series, RetryOutcome::Worked, None), is_final: true }
@@ -76,6 +80,7 @@ impl<'a> Judge<'a> {
     /// Returns the first forbidden failure that came too long after a fault, which need not be the last one.
     fn forbidden_failure(&self) -> Option<&'a Try> {
         let (mut last_heal, mut earlier_tries) = (None, 0);
+        let delay = self.series.tries.iter().find(|attempt| attempt.failure() == Some(Failure::Delay));
         for attempt in &self.series.tries {
             let Some(heal) = self.calm.heal_before(attempt.begun, attempt.ended) else { continue };
             if last_heal.replace(heal) != Some(heal) {
@@ -91,7 +96,7 @@ impl<'a> Judge<'a> {
                 _ => earlier_tries += 1,
             }
         }
-        None
+        delay
     }
 
     fn after_faults(&self) -> &'a [Try] {

@@ -48,6 +48,8 @@ pub(crate) enum Failure {
     Forbidden,
     /// The same, and it has lasted for longer than the time for recovery.
     Stall,
+    /// A command has succeeded, but only after the time for recovery. It may always be so slow.
+    Delay,
 }
 
 impl Series {

@@ -114,7 +114,14 @@ impl Actors for CommandRunner<'_> {
         let all = BTreeSet::from_iter(layouts.containers.values().flat_map(|it| it.templates.keys().cloned()));
         let has_others = all.len() > 1 && layouts.template(&self.commands.folder).next().is_some();
         let of_templates = has_others.then(|| Topic::OneTemplate { templates: Vec::from_iter(all) });
-        state.missing_tools.iter().chain(&of_templates).map(remark).chain(state.suites.gaps()).collect()
+        state
+            .missing_tools
+            .iter()
+            .chain(&of_templates)
+            .map(remark)
+            .chain(state.suites.gaps())
+            .chain(state.tries.gaps())
+            .collect()
     }
 
     fn ends(&self) -> CommandEnds {

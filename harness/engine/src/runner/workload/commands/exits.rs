@@ -20,6 +20,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The number of different failures that are reported for one command.
 const FAILURES_MAX: usize = 100;
+/// The start of the line with which a script reports a failed check, and may go on.
+const FAILED_CHECK: &str = "FAIL: ";
 
 /// Returns the result of the checker `commands`.
 #[doc(hidden)]
@@ -43,7 +45,9 @@ pub fn failures(record: &Record, ends: &CommandEnds) -> Judged {
     for operation in failed {
         let ended = ends.get(&operation.call);
         let tests = ended.map_or(&[][..], |end| &end.facts.failed_tests);
-        let whole = tests.is_empty().then(|| accuse(operation, &record.faults, ended));
+        let output = output_of(operation);
+        let parts = if tests.is_empty() { up_to_each_failure(&output) } else { Vec::new() };
+        let whole = parts.into_iter().map(|output| accuse(operation, output.to_vec(), &record.faults, ended));
         let identities = known.entry(&operation.f).or_default();
         for (violation, origin) in tests.iter().map(|test| accuse_test(operation, &record.faults, test)).chain(whole) {
             if identities.len() < FAILURES_MAX && identities.insert(origin.identity.clone()) {
@@ -77,10 +81,19 @@ pub fn hangs(ends: &CommandEnds) -> Vec<RecoveryFailure> {
     sentences.into_iter().map(|(sentence, name)| Shortfall::HungCheck.failure_of(&name, sentence)).collect()
 }
 
-fn accuse(operation: &Operation, faults: &[Fault], ended: Option<&End>) -> (Violation, Origin) {
+fn output_of(operation: &Operation) -> Vec<String> {
+    let lines = operation.output.as_array().into_iter().flatten();
+    lines.filter_map(|line| line.as_str().map(str::to_owned)).collect()
+}
+
+/// Returns the whole output, and its start up to each earlier check that has failed. Each may show another bug.
+fn up_to_each_failure(output: &[String]) -> Vec<&[String]> {
+    let earlier = (1..output.len()).filter(|length| output[length - 1].starts_with(FAILED_CHECK));
+    [output].into_iter().chain(earlier.map(|length| &output[..length])).collect()
+}
+
+fn accuse(operation: &Operation, output: Vec<String>, faults: &[Fault], ended: Option<&End>) -> (Violation, Origin) {
     let (name, end) = (&operation.f, operation.last_time());
-    let output = operation.output.as_array().into_iter().flatten();
-    let output = Vec::from_iter(output.filter_map(|line| line.as_str().map(str::to_owned)));
     let error = operation.error.as_deref().unwrap_or_default();
     let status = match ended {
         Some(end) => end.facts.exit.map(crash::status_name).unwrap_or_default(),

@@ -31,10 +31,11 @@ impl Load for CommandLoad<'_> {
     fn series(&self) -> Vec<Series> {
         let runner = self.runner;
         // Without faults, each failure is a violation already.
-        if !runner.has_had_faults() && runner.cluster.test().abilities_to_repeat.is_empty() {
+        let is_control = !runner.cluster.test().abilities_to_repeat.is_empty();
+        if !runner.has_had_faults() && !is_control {
             return Vec::new();
         }
-        lock(&runner.state).tries.series(self.clients.clock, self.calm)
+        lock(&runner.state).tries.series(self.clients.clock, self.calm, is_control)
     }
 
     fn may_run(&self) -> bool {

@@ -9,16 +9,17 @@ use crate::{
         Clock,
         recovery::measure::{Answer, Calm, Failure, Series, Try},
     },
+    span::Span,
     test::{
         Ability,
         CommandKind::{self, Anytime, Eventually, Finally, Parallel, Serial},
     },
-    verdict::{Manner, Rule},
+    verdict::{Gap, Manner, Rule, Topic, Weight},
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::atomic::Ordering::Relaxed,
-    time::Instant,
+    time::{Duration, Instant},
 };
 
 /// The end and the answer of each try, by its beginning and its process.
@@ -29,6 +30,8 @@ pub(super) struct Tries {
     all: BTreeMap<Ability, Answers>,
     /// The commands that have not ended in the workload. The rule `endless` judges them.
     pub endless: BTreeSet<String>,
+    /// The first error of each command that would be a violation, if the final checks could not have caused it.
+    unexpected: BTreeMap<Ability, String>,
 }
 
 impl Tries {
@@ -38,6 +41,18 @@ impl Tries {
             let tries = self.all.entry(started.ability(test)).or_default();
             tries.insert((started.begun, started.pid()), (started.runner.cluster.now(), answer));
         }
+    }
+
+    /// The verdict stays open until a control run shows that the checks make these commands fail.
+    pub fn gaps(&self) -> Vec<Gap> {
+        let gap = |(ability, error): (&Ability, &String)| {
+            let detail = format!(": {error}. That is a violation, unless these checks have caused it");
+            Gap {
+                weight: Weight::Unknown,
+                ..Gap::skipped(Topic::FailedAfterChecks { ability: ability.clone() }, &detail)
+            }
+        };
+        self.unexpected.iter().map(gap).collect()
     }
 
     fn is_open(&self, started: &Started<'_>) -> bool {
@@ -53,16 +68,19 @@ impl Tries {
         }
     }
 
-    pub fn series(&self, clock: Clock, calm: &Calm) -> Vec<Series> {
+    pub fn series(&self, clock: Clock, calm: &Calm, is_control: bool) -> Vec<Series> {
         let mut all = Vec::new();
         // A test says more than its command, and the verdict names the first.
         for (ability, tries) in self.all.iter().rev() {
             let Ability::Command { name, test, .. } = ability else { continue };
-            let tries = Vec::from_iter(tries.iter().map(|((begun, _), (ended, answer))| Try {
+            let mut tries = Vec::from_iter(tries.iter().map(|((begun, _), (ended, answer))| Try {
                 begun: clock.time(*begun),
                 ended: clock.time(*ended),
                 answer: answer.clone(),
             }));
+            if test.is_none() {
+                mark_delays(&mut tries, calm, is_control);
+            }
             if !self.endless.contains(name) && !tries.is_empty() {
                 // A command may draw its tests at random.
                 let series = Series::new(ability.clone(), tries, calm);
@@ -70,6 +88,24 @@ impl Tries {
             }
         }
         all
+    }
+}
+
+/// A command may wait for its service instead of failing. In a control run, each start counts that takes the time for recovery.
+fn mark_delays(tries: &mut [Try], calm: &Calm, is_control: bool) {
+    let early = tries.iter().filter(|attempt| attempt.ended < calm.first_fault());
+    let usual = early.map(|attempt| attempt.ended - attempt.begun).max().unwrap_or_default();
+    for attempt in tries.iter_mut().filter(|attempt| attempt.answer == Answer::Success) {
+        let (since, allowed) = if is_control {
+            (attempt.begun, calm.recovery)
+        } else {
+            (attempt.begun.max(calm.last_heal()), calm.recovery + 2 * usual)
+        };
+        let waited = attempt.ended.saturating_sub(since);
+        if waited > allowed {
+            let seconds = Span(Duration::from_secs(Duration::from_nanos(waited).as_secs()));
+            attempt.answer = Answer::Failure(Failure::Delay, format!("it succeeded only after {seconds}").into());
+        }
     }
 }
 
@@ -103,6 +139,9 @@ impl Started<'_> {
         {
             let said = crash::cause_given(last_words, &facts.exit.map(crash::status_name).unwrap_or_default());
             let error = said.lines().next().unwrap_or(status);
+            if facts.excuse() == Some(Rule::Retried) && self.runner.has_had_faults() {
+                state.tries.unexpected.entry(self.ability(None)).or_insert_with(|| error.to_owned());
+            }
             state.tries.note(self, None, Answer::Failure(Failure::Forbidden, error.into()));
         } else {
             state.tries.forget(self);
