@@ -34,7 +34,7 @@ fn a_hook_that_keeps_failing_shows_in_the_result() {
     assert_says(
         &failing("post_start = [['mkdir', '{data}/only-once']]"),
         SCHEDULE,
-        1,
+        3,
         &["`post_start` fails", "exists"],
     );
     let last = failing("pre_stop = [['false'], ['echo', 'left out']]");

@@ -199,7 +199,7 @@ fn a_node_that_is_never_ready_again_gets_its_time_only_once() {
         stack(&[("web", &format!("[ -e again ] || echo first >state; sleep 0.5; : >state; {IDLE}"), keys)]),
         "nemesis = 'kill'",
     );
-    let said = system.run(&format!("test --system system.toml --deterministic --seed 1 {SCHEDULE}"), 1);
+    let said = system.run(&format!("test --system system.toml --deterministic --seed 1 {SCHEDULE}"), 3);
     let (before, _) = said.split_once(" verdict ").expect("a verdict");
     let seconds: f64 = before.split_whitespace().nth_back(1).and_then(|time| time.parse().ok()).expect("a time");
     assert!((43.0..50.0).contains(&seconds), "{said}");

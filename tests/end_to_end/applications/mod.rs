@@ -160,7 +160,7 @@ fn a_supervised_worker_may_end_at_any_time_but_fail_only_after_a_fault() {
     let slowly =
         |worker| application(WORKER, &[("serial_driver_a", ""), ("eventually_a", "sleep 55")], worker).faults(&[POWER]);
     slowly("echo up; sleep 12; exit 1").simulate(OPTIONS, 1);
-    slowly("echo up; sleep 45; exit 1").simulate(OPTIONS, 0);
+    assert_has(&slowly("echo up; sleep 45; exit 1").simulate(OPTIONS, 1), &["also fails without faults"]);
 }
 
 #[test]

@@ -123,7 +123,7 @@ fn a_health_check_that_fails_in_the_end_misses_a_limit_although_the_scripts_pass
     for (line, code) in [("true", 0), ("rm -f /site/page", 3)] {
         stack.write("project/commands/serial_driver_work", &format!("#!/bin/sh\n{line}\n"));
         let said = stack.test("--deterministic --commands commands --nemesis pause --time-limit 4s", code);
-        assert_eq!(said.contains("404 Not Found"), code == 1, "{said}");
+        assert_eq!(said.contains("404 Not Found"), code == 3, "{said}");
     }
 }
 
@@ -140,10 +140,10 @@ services:
 fn a_health_check_has_to_keep_its_own_timeout() {
     let stack = Stack::new();
     stack.build("plain", &Config::default());
-    for (timeout, code) in [("6s", 1), ("8s", 0)] {
+    for (timeout, code) in [("6s", 3), ("8s", 0)] {
         stack.write("project/compose.yaml", &SLOW_CHECK.replace("6s", timeout));
         let said = stack.test("--deterministic --nemesis kill", code);
-        assert_eq!(said.contains("did not end within 6s"), code == 1, "{said}");
+        assert_eq!(said.contains("did not end within 6s"), code == 3, "{said}");
     }
 }
 

@@ -17,6 +17,9 @@ pub struct Retry {
     /// The counts that decide. Without them, it has had a failure that it must never have without faults.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sample: Option<Sample>,
+    /// Whether a try has taken longer than the time for recovery. For a suspect without a sample, that is its only failure.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_slow: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -45,7 +48,7 @@ pub enum RetryOutcome {
 
 impl Retry {
     pub fn new(ability: Ability, outcome: RetryOutcome, error: impl Into<String>) -> Retry {
-        Retry { ability, outcome, error: error.into(), time: None, sample: None }
+        Retry { ability, outcome, error: error.into(), time: None, sample: None, is_slow: false }
     }
 
     /// Returns the counts in words, if some late tries have succeeded.
@@ -95,6 +98,7 @@ impl Retry {
     fn decided_by(mut self, control: &[Retry]) -> Retry {
         let Some(own) = self.sample else {
             self.outcome = match control.iter().find(|other| other.ability == self.ability) {
+                Some(other) if self.is_slow && other.is_slow => RetryOutcome::Worked,
                 Some(other) if other.outcome == RetryOutcome::Worked => RetryOutcome::Failed,
                 Some(_) => RetryOutcome::NotRepeatable,
                 None => RetryOutcome::Suspect,

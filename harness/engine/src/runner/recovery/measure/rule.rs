@@ -52,7 +52,7 @@ pub(super) fn judge(all: &[Series], calm: &Calm, now: u64, is_sampled: impl Fn(&
             Some(failure) => {
                 let is_delay = failure.failure() == Some(Failure::Delay);
                 let outcome = if is_delay { RetryOutcome::Suspect } else { RetryOutcome::Failed };
-                Standing { retry: retry(series, outcome, Some(failure)), is_final: true }
+                Standing { retry: Retry { is_slow: is_delay, ..retry(series, outcome, Some(failure)) }, is_final: true }
             }
             None if is_sampled(series) => judge.sample(),
             None if judge.has_passed(is_load_enough) => {
@@ -161,7 +161,11 @@ impl<'a> Judge<'a> {
         let overtime = if tries.len() > QUOTA_MIN + 1 { 0 } else { (QUOTA_MIN as u64 + 1) * longest };
         let is_final = (is_long_enough && (is_full || is_absent)) || waited >= OVERTIME * self.calm.recovery + overtime;
         Standing {
-            retry: Retry { sample: Some(sample), ..retry(self.series, outcome, self.series.last_failure()) },
+            retry: Retry {
+                sample: Some(sample),
+                is_slow: longest > self.calm.recovery,
+                ..retry(self.series, outcome, self.series.last_failure())
+            },
             is_final,
         }
     }

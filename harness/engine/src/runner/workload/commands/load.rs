@@ -35,7 +35,7 @@ impl Load for CommandLoad<'_> {
         if !runner.has_had_faults() && !is_control {
             return Vec::new();
         }
-        lock(&runner.state).tries.series(self.clients.clock, self.calm, is_control)
+        lock(&runner.state).tries.series(self.clients.clock, self.calm)
     }
 
     fn may_run(&self) -> bool {

@@ -287,7 +287,9 @@ impl<'a> CommandRunner<'a> {
         let is_needed = || {
             let state = lock(&self.state);
             let may_hang = self.has_had_faults() && state.succeeded_calmly.contains(name);
+            let is_asked = self.cluster.test().abilities_to_repeat.iter().any(|ability| ability.key() == name);
             is_awaited
+                || is_asked
                 || may_hang
                 || !state.has_driven
                 || !state.has_unfinished && !self.commands.of(&[Finally]).is_empty()

@@ -68,7 +68,7 @@ impl Tries {
         }
     }
 
-    pub fn series(&self, clock: Clock, calm: &Calm, is_control: bool) -> Vec<Series> {
+    pub fn series(&self, clock: Clock, calm: &Calm) -> Vec<Series> {
         let mut all = Vec::new();
         // A test says more than its command, and the verdict names the first.
         for (ability, tries) in self.all.iter().rev() {
@@ -79,7 +79,7 @@ impl Tries {
                 answer: answer.clone(),
             }));
             if test.is_none() {
-                mark_delays(&mut tries, calm, is_control);
+                mark_delays(&mut tries, calm);
             }
             if !self.endless.contains(name) && !tries.is_empty() {
                 // A command may draw its tests at random.
@@ -91,18 +91,13 @@ impl Tries {
     }
 }
 
-/// A command may wait for its service instead of failing. In a control run, each start counts that takes the time for recovery.
-fn mark_delays(tries: &mut [Try], calm: &Calm, is_control: bool) {
+/// A command may wait for its service instead of failing.
+fn mark_delays(tries: &mut [Try], calm: &Calm) {
     let early = tries.iter().filter(|attempt| attempt.ended < calm.first_fault());
     let usual = early.map(|attempt| attempt.ended - attempt.begun).max().unwrap_or_default();
     for attempt in tries.iter_mut().filter(|attempt| attempt.answer == Answer::Success) {
-        let (since, allowed) = if is_control {
-            (attempt.begun, calm.recovery)
-        } else {
-            (attempt.begun.max(calm.last_heal()), calm.recovery + 2 * usual)
-        };
-        let waited = attempt.ended.saturating_sub(since);
-        if waited > allowed {
+        let waited = attempt.ended.saturating_sub(attempt.begun.max(calm.last_heal()));
+        if waited > calm.recovery + 2 * usual {
             let seconds = Span(Duration::from_secs(Duration::from_nanos(waited).as_secs()));
             attempt.answer = Answer::Failure(Failure::Delay, format!("it succeeded only after {seconds}").into());
         }
