@@ -2,7 +2,7 @@
 
 pub(super) mod notation;
 
-use super::{LOGS, OWN_CHECK};
+use super::{LOGS, OWN_CHECK, Shortfall};
 use crate::{
     checker::{
         Violation, assertions, judge::is_gate, objects::WrongAnswer, property::Property, raft_messages, raft_safety,
@@ -179,6 +179,8 @@ impl Identity {
                 Identity::WrongAnswer { class: WrongAnswer::Missed },
             ) => true,
             (Identity::Outage, Property { .. }) => other.was_outage(),
+            // A system that does not come back is also unavailable.
+            (Property { .. }, Identity::Outage) => self.is_among(&[Shortfall::NotServing, Shortfall::NotBack]),
             _ => self == other,
         }
     }

@@ -121,9 +121,13 @@ impl RecoveryFailure {
 impl Identity {
     /// Returns whether stored runs and accept files may have [`Identity::Outage`] for this one.
     pub fn was_outage(&self) -> bool {
+        self.is_among(&Shortfall::OUTAGES)
+    }
+
+    pub(super) fn is_among(&self, shortfalls: &[Shortfall]) -> bool {
         let Identity::Property { checker, property } = self else { return false };
         let name = property.split_once(": ").map_or(property.as_str(), |(name, _)| name);
-        checker == RECOVERY && Shortfall::OUTAGES.iter().any(|shortfall| shortfall.name() == name)
+        checker == RECOVERY && shortfalls.iter().any(|shortfall| shortfall.name() == name)
     }
 }
 
@@ -139,7 +143,8 @@ mod tests {
     fn each_shortfall_of_each_role_is_another_bug_and_a_stored_outage_is_any_of_them() {
         for shortfall in Shortfall::OUTAGES {
             let own = identity(shortfall, "web");
-            assert!(Identity::Outage.covers(&own) && !own.covers(&Identity::Outage), "{own}");
+            assert!(Identity::Outage.covers(&own), "{own}");
+            assert_eq!(own.covers(&Identity::Outage), matches!(shortfall, Shortfall::NotServing | Shortfall::NotBack));
             assert!(!own.covers(&identity(shortfall, "db")), "{own}");
             for other in Shortfall::OUTAGES {
                 assert_eq!(own.covers(&identity(other, "web")), other == shortfall, "{own}");

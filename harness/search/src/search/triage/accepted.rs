@@ -171,8 +171,9 @@ fn may_be_worse(observed: &Identity, accepted: &Identity) -> bool {
 /// Returns the identity in the entry for this symptom of a finding.
 fn written<'a>(finding: &'a Finding, observed: &'a Observed) -> &'a Identity {
     let first = &finding.first().identity;
-    // An entry for an outage would accept each failure of recovery.
-    if may_be_worse(&observed.identity, first) || observed.identity.was_outage() { &observed.identity } else { first }
+    // One entry for an outage and a failure of recovery would accept more than these two.
+    let is_of_recovery = observed.identity.was_outage() || first.was_outage();
+    if may_be_worse(&observed.identity, first) || is_of_recovery { &observed.identity } else { first }
 }
 
 /// Returns the symptoms of a finding with their names, each under the nemeses that the finding needs.
