@@ -59,7 +59,7 @@ pub struct SearchOptions {
     pub checkpoints: CheckpointOptions,
     #[command(flatten)]
     pub test: Options,
-    /// Whether the caller needs only the findings, and nobody is offered their saved tests.
+    /// Whether the search skips the runs of its saved tests, because the calling command prints only the findings.
     #[arg(skip)]
     pub skips_saved_tests: bool,
     /// Also print the statistics, and the details of each finding

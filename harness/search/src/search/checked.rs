@@ -1,5 +1,5 @@
-//! Decides which faults of a trial were followed by a check. Only those count as tried: a fault after which nobody looked
-//! at the system cannot have shown a bug.
+//! Decides which faults of a trial were followed by a check. The search counts only those as tried, because only a
+//! check can show the bug that a fault has caused.
 
 use super::judge::Decisions;
 use crate::{

@@ -30,7 +30,7 @@ pub trait Planner {
     fn start_command(&self) -> &str;
 }
 
-/// What the file of a test says besides its settings and its faults.
+/// The fields of a saved test that tell `whitewater test` how to repeat and judge its runs.
 #[derive(Clone, Debug)]
 pub struct TestRules {
     /// The greatest number of runs.

@@ -1,4 +1,4 @@
-//! Keeps the check `ready` of a node to its schedule, whoever asks for it.
+//! Runs a node's health check no more often than its schedule allows, although several parts of the runner request it.
 
 use super::description::NodeDescription;
 use crate::{lock, span::Span, system::HealthSchedule};
