@@ -177,3 +177,83 @@ fn a_store_that_refuses_most_requests_comes_up() {
 serve(lambda it: error(11, 'busy') if next(count) % 5 else store(it))";
     SmallSystem::new(server).simulate("--nemesis none --time-limit 3s --workload set", 0);
 }
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_key_from_before_a_fault_has_to_accept_changes_unless_it_is_full_without_faults_too() {
+    let store = |condition: &str| {
+        let server = format!(
+            "values, restarted = on_disk(), is_restarted()
+def held(key):
+    return values({{'type': 'read', 'key': key}})['value'] or []
+locked = restarted and NAME == 'n1' and max((f'k{{number}}' for number in range(99) if held(f'k{{number}}')), key=lambda key: int(key[1:]))
+serve(through_n1(lambda it: error(11, 'busy') if it['type'] == 'add' and {condition} else values(it)))"
+        );
+        (SmallSystem::new(&server), "--workload set --rate 160 --concurrency 4")
+    };
+    let said = simulate(store("it['key'] == locked"), 1, 3);
+    assert!(said.contains("busy, for the key k"), "{said}");
+    simulate(store("len(held(it['key'])) >= 30"), 1, 0);
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_consumer_has_to_get_items_again() {
+    let broker = |is_deaf: &str| {
+        let server = "queues = {}
+def keep(it):
+    queue = queues.setdefault(it['key'], [])
+    if it['type'] == 'enqueue':
+        queue.append(it['value'])
+        return {}
+    return {'value': queue.pop(0) if queue and not it.get('is_deaf') else None}
+if NAME == 'n2' and is_restarted():
+    open('/tmp/deaf', 'w').close()
+serve(through_n1(keep))";
+        let request = format!(
+            "age = time.time() - os.path.getmtime('/tmp/deaf') if os.path.exists('/tmp/deaf') else -1
+    request = {{**message['body'], 'is_deaf': 0 <= age < time.time() - begun and {is_deaf}}}"
+        );
+        SmallSystem::new(server)
+            .replace("client.py", "import sys", "import os, sys, time\nbegun = time.time()")
+            .replace("client.py", "sys.argv[1]", "'n1'")
+            .replace("client.py", r#"request = message["body"]"#, &request)
+            .replace("system.toml", r#""read", "write", "cas", "add""#, r#""enqueue", "dequeue""#)
+            .faults(&["nemesis = 'kill', nodes = ['n2'], start = '3500ms', duration = '450ms'"])
+    };
+    let options = format!("{OPTIONS} --workload queue --consistency at-least-once");
+    let said = broker("True").simulate(&options, 3);
+    assert!(said.contains("the consumers of the workload got nothing"), "{said}");
+    broker("age < 2").simulate(&options, 0);
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_health_check_has_to_succeed_as_often_as_without_faults() {
+    let service = |is_healthy: &str| {
+        let check = format!("echo >>/tmp/checks; count=$(wc -l </tmp/checks); {is_healthy}");
+        let start = "mkdir /tmp/{name} || : >/tmp/again; exec sleep 999";
+        SmallSystem::new("")
+            .file("system.toml", &format!("node = {{ command = ['sh', '-c', '{start}'], ready = ['sh', 'check.sh'] }}"))
+            .file("check.sh", &check)
+            .faults(&["nemesis = 'kill', nodes = ['n1'], start = '3s', duration = '100ms'"])
+    };
+    let test = "test --system system.toml --schedule faults.toml --time-limit 4s --nodes 1 --seed 1 --deterministic";
+    let said = service("[ ! -e /tmp/again ] || [ $((count % 10)) = 0 ]").run(test, 3);
+    assert!(said.contains("the health check of n1"), "{said}");
+    service("[ $((count % 3)) != 0 ]").run(test, 0);
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn the_final_reads_keep_to_the_rate() {
+    let server = "store, times = in_memory(), []
+def answer(it):
+    times.append(time.time())
+    if len(times) >= 12 and times[-1] - times[-12] < 0.02:
+        os._exit(1)
+    return store(it)
+serve(answer)";
+    let options = "--nemesis none --time-limit 20s --rate 10 --concurrency 30";
+    SmallSystem::new(server).simulate(options, 0);
+}

@@ -34,6 +34,9 @@ const CONSEQUENCES: [&str; 7] = [
     "panic in a destructor",
     "fatal runtime error: failed to initiate panic",
 ];
+/// The levels of log lines after which a server ends, and the number of its last lines among which such a line can be.
+const FATAL: [&str; 4] = ["fatal", "panic", "crit", "critical"];
+const SHUTDOWN_LINES: usize = 10;
 /// The beginnings of words with which a program says why it gives up.
 const ERRORS: &str = "fatal panic crit error exception fail cannot could unable corrupt abort invalid mismatch exceeded \
     unexpected inconsistent violat damaged";
@@ -153,15 +156,25 @@ pub fn cause_given(lines: &[String], status: &str) -> String {
 /// Returns the last line of a process without a report, if it names an error with which the process can have ended.
 /// Go's `log.Fatal` and similar calls print any words and end with 1. Such a line counts unless a like one came before.
 pub(crate) fn last_error<'a>(lines: &'a [String], status: &str) -> Option<&'a str> {
-    let names_error = |line: &&String| {
-        let lower = line.to_lowercase();
-        let mut words = lower.split(|letter: char| !letter.is_alphabetic());
-        words.any(|word| ERRORS.split(' ').any(|start| word.starts_with(start)) || word.ends_with("error"))
-    };
+    let names_error = |line: &&String| !error_words(line).is_empty();
     let backwards = || spoken(lines).rev();
     let is_new = |last: &&String| status == "1" && backwards().skip(1).all(|line| masked(line) != masked(last));
     let (last, named) = (backwards().next(), backwards().take(2).find(names_error));
     named.or(last.filter(is_new)).map(String::as_str).filter(|_| !is_silent(status))
+}
+
+/// Returns the line that a server has marked as fatal, before the few with which it ends after any such error. A server may also
+/// mark each refused client, so a line that says more about an error is preferred.
+pub(crate) fn fatal_error(lines: &[String]) -> Option<&str> {
+    let is_fatal = |line: &&String| error_words(line).iter().any(|word| FATAL.contains(&word.as_str()));
+    let fatal = Vec::from_iter(spoken(lines).rev().take(SHUTDOWN_LINES).filter(is_fatal));
+    let explained = fatal.iter().find(|line| error_words(line).len() > 1);
+    explained.or(fatal.last()).map(|line| line.as_str())
+}
+
+fn error_words(line: &str) -> Vec<String> {
+    let is_error = |word: &&str| ERRORS.split(' ').any(|start| word.starts_with(start)) || word.ends_with("error");
+    line.to_lowercase().split(|letter: char| !letter.is_alphabetic()).filter(is_error).map(str::to_owned).collect()
 }
 
 #[cfg(test)]

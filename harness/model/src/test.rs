@@ -456,6 +456,12 @@ impl Test {
         self.rate == Some(0.0)
     }
 
+    /// Returns the rate to which the requests before and after the workload keep, if there is one.
+    #[doc(hidden)]
+    pub fn limited_rate(&self) -> Option<f64> {
+        self.rate.filter(|rate| *rate > 0.0)
+    }
+
     /// Returns the time without operations before the final reads.
     pub fn wait(&self) -> Duration {
         self.conventions().wait.0

@@ -31,6 +31,14 @@ pub(super) struct Health {
     /// The number of checks without a fault that have run out of time since the last quick success.
     timeouts: u32,
     overdue: Option<Unhealthy>,
+    checks: Vec<Check>,
+}
+
+#[derive(Clone)]
+pub(crate) struct Check {
+    pub begun: Instant,
+    pub ended: Instant,
+    pub error: Option<String>,
 }
 
 /// A node whose checks have failed for the whole limit, without a fault in that time.
@@ -51,7 +59,7 @@ impl Cluster {
     }
 
     /// As [`Cluster::health_limit`], with the time that the schedule of this node's check needs.
-    fn health_limit_of(&self, node: &str) -> Duration {
+    pub(crate) fn health_limit_of(&self, node: &str) -> Duration {
         self.health_limit().max(self.check_interval(node) * INTERVALS_MIN)
     }
 
@@ -64,10 +72,14 @@ impl Cluster {
         self.role_spec(node).health_schedule.map_or(limit, |schedule| schedule.time_to_notice(limit))
     }
 
+    fn time_to_next_check(&self, node: &str) -> Duration {
+        self.system.capabilities().inspector.time_to_next_check(self.spec(node))
+    }
+
     /// Waits until the schedule of a node allows its next check, or until a node has crashed.
     pub(crate) async fn await_next_check(&self, node: &str) {
         loop {
-            let left = self.system.capabilities().inspector.time_to_next_check(self.spec(node));
+            let left = self.time_to_next_check(node);
             if left.is_zero() || self.has_crashed_node() || self.has_completed(node) {
                 return;
             }
@@ -91,6 +103,7 @@ impl Cluster {
         let error = match answer {
             Ok(Ok(())) => {
                 (health.passed, health.failing_since) = (Some(begun), None);
+                health.checks.push(Check { begun, ended: self.now(), error: None });
                 health.unready_since = None;
                 health.is_slow = self.now() - begun > self.role_spec(node).health_timeout.unwrap_or(FIRST_TIMEOUT);
                 if self.now() - begun < FIRST_TIMEOUT {
@@ -105,6 +118,7 @@ impl Cluster {
             }
         };
         health.passed = None;
+        health.checks.push(Check { begun, ended: self.now(), error: Some(error.clone()) });
         let first_failure = *health.failing_since.get_or_insert(begun);
         let since = last_heal.map_or(first_failure, |heal| heal.max(first_failure));
         let since = health.unready_since.filter(|start| !self.activity.has_fault_after(*start)).unwrap_or(since);
@@ -113,6 +127,21 @@ impl Cluster {
             health.overdue = Some(Unhealthy { node: node.to_owned(), since, limit, error: error.clone(), last_output });
         }
         Err(error)
+    }
+
+    /// Returns the checks of a node, without those of its starts.
+    pub(crate) fn health_checks(&self, node: &str) -> Vec<Check> {
+        lock(&self.health).get(node).map(|health| health.checks.clone()).unwrap_or_default()
+    }
+
+    /// Runs the check of a node if it is due. Returns whether one has failed since the last fault, if there was a fault.
+    pub(crate) async fn has_failed_check_in_calm(&self, node: &str) -> bool {
+        let Some(heal) = self.activity.last_heal() else { return false };
+        let is_recent = self.health_checks(node).last().is_some_and(|last| last.ended + CHECK_INTERVAL > self.now());
+        if !is_recent && self.time_to_next_check(node).is_zero() {
+            let _is_recorded = self.check_health(node).await;
+        }
+        self.health_checks(node).iter().any(|check| check.begun >= heal && check.error.is_some())
     }
 
     /// In a real run, the start of a check and the other work of the machine take time that the service is not to blame for.

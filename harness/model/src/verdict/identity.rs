@@ -12,7 +12,7 @@ use crate::{
     pattern::matches,
     symptom::RECOVERY,
 };
-use notation::{CommandFailure, SIGNAL, STATEMENT, is_short_form, lacks_cause};
+use notation::{CommandFailure, SIGNAL, STATEMENT, after_line, before_brackets, is_short_form, lacks_cause};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
@@ -147,7 +147,10 @@ impl Identity {
         if let Some(report) = Report::fatal(output).filter(|report| report.may_end_with(status)) {
             return Identity::of_report(report);
         }
-        let message = crash::last_error(output, status).map(masked).unwrap_or_default();
+        let message = match (crash::last_error(output, status), crash::fatal_error(output)) {
+            (Some(last), Some(fatal)) if last != fatal => after_line(&masked(last), &masked(fatal)),
+            (last, _) => last.map(masked).unwrap_or_default(),
+        };
         Identity::Crash { message, frames: Vec::new(), status: status.to_owned() }
     }
 
@@ -160,7 +163,8 @@ impl Identity {
             (Crash { message, frames, status }, Crash { message: said, frames: found, status: ended }) => {
                 let has_frames =
                     (0..).zip(frames).all(|(at, it)| matches(it, found.get(at).map_or("", String::as_str)));
-                says(message, said) && has_frames && (status.is_empty() || matches(status, ended))
+                let has_message = says(message, said) || before_brackets(said).is_some_and(|last| says(message, last));
+                has_message && has_frames && (status.is_empty() || matches(status, ended))
             }
             (ForbiddenLine { line: pattern }, ForbiddenLine { line: text })
             | (OwnCheck { message: pattern }, OwnCheck { message: text }) => says(pattern, text),
@@ -172,7 +176,9 @@ impl Identity {
                 }
             }
             (Property { checker, property }, Property { checker: finder, property: violated }) => {
-                matches(checker, finder) && matches(property, violated)
+                let subject = before_brackets(violated).filter(|_| finder == RECOVERY);
+                let has_property = matches(property, violated) || subject.is_some_and(|it| matches(property, it));
+                matches(checker, finder) && has_property
             }
             (
                 Identity::WrongAnswer { class: WrongAnswer::Lost | WrongAnswer::Stale },

@@ -1,7 +1,9 @@
 //! The verdict on the rule that each kind of request must do as well after the faults as before them.
 
-use super::{Accusation, Evidence, Gap, GapKind, Sample, Shortfall, Topic, Weight, sample::sum};
-use crate::{statistics::Rate, test::Ability};
+use super::{
+    Accusation, Evidence, Gap, GapKind, Sample, Shortfall, Topic, Weight, identity::notation::after_line, sample::sum,
+};
+use crate::{mask::masked, statistics::Rate, test::Ability};
 use serde::{Deserialize, Serialize};
 
 /// How one kind of request has done after the faults.
@@ -38,6 +40,8 @@ pub enum RetryOutcome {
     NotHealed,
     /// The workload has not come to it again, or too seldom.
     NotTried,
+    /// It has not worked before the faults either.
+    NeverWorked,
     /// A repetition would have changed data that the test or the user has to examine.
     Withheld,
     /// A request has worked only at another node. It may need the leader.
@@ -70,6 +74,7 @@ impl Retry {
             RetryOutcome::Undecided => (Weight::Remark, "its tries are too few to rule out chance"),
             RetryOutcome::NotHealed => (Weight::Remark, "a fault was not undone"),
             RetryOutcome::NotTried => (Weight::Remark, "it was tried too seldom"),
+            RetryOutcome::NeverWorked => (Weight::Remark, "it did not work earlier either"),
             RetryOutcome::Withheld => (Weight::Remark, "it was not repeated, so that the data stays as it was"),
             RetryOutcome::WorkedElsewhere => (Weight::Remark, "it worked at another node"),
             RetryOutcome::NotRequested => {
@@ -91,7 +96,12 @@ impl Retry {
             "{} did not work again in the time for recovery: {}{counts}; if it only needs longer, raise --recovery",
             self.ability, self.error
         );
-        Shortfall::Worse.failure_of(&self.ability.key(), sentence).accusation()
+        // One script may have many checks. The error of an operation depends on the fault.
+        let subject = match self.ability {
+            Ability::Command { .. } => after_line(&self.ability.key(), &masked(&self.error)),
+            _ => self.ability.key(),
+        };
+        Shortfall::Worse.failure_of(&subject, sentence).accusation()
     }
 
     /// Returns this suspect as the retries of a control run decide it.
@@ -177,6 +187,15 @@ mod tests {
             let judgement = judge(&evidence);
             assert!(judgement.exit == exit && judgement.reason.contains(named), "{judgement:?}");
         }
+    }
+
+    #[test]
+    fn each_error_of_a_script_is_another_bug_and_a_stored_entry_is_any_of_them() {
+        let with = |error| Retry::new(test("a"), RetryOutcome::Failed, error).accusation().origin.identity;
+        assert!(with("order 7 is stuck").covers(&with("order 812 is stuck")));
+        assert!(!with("order 7 is stuck").covers(&with("the pool is empty")));
+        let stored = Shortfall::Worse.failure_of("serial_driver_a", String::new()).accusation().origin.identity;
+        assert!(stored.covers(&with("the pool is empty")));
     }
 
     #[test]

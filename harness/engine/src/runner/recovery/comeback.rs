@@ -134,7 +134,7 @@ pub(crate) async fn read_finally(
     leave_out_replicas(cluster, clients, &mut readers).await;
     let (mut reads, mut shortfalls) = (reads.to_vec(), Shortfalls::default());
     let mut pacing = Pacing::new(limit);
-    let sessions = Sessions::default();
+    let sessions = Sessions::new(cluster.test().limited_rate());
     loop {
         let round = FinalReads::new(clients, &reads, first, limit);
         let (unanswered, unread) = (round.ask(&readers, &sessions, stop).await?, round.unread());

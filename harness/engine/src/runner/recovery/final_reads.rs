@@ -45,9 +45,28 @@ pub(crate) struct Unanswered {
     pub error: String,
 }
 
-/// Keeps the clients and the slowest read of each node for the next round.
-#[derive(Default)]
-pub(crate) struct Sessions(Mutex<BTreeMap<Option<usize>, Session>>);
+/// The state that lasts from one round to the next.
+pub(crate) struct Sessions {
+    by_home: Mutex<BTreeMap<Option<usize>, Session>>,
+    /// The time between two operations at the test's rate.
+    gap: Duration,
+    next_start: Mutex<Instant>,
+}
+
+impl Sessions {
+    pub fn new(rate: Option<f64>) -> Sessions {
+        let gap = rate.and_then(|rate| Duration::try_from_secs_f64(1.0 / rate).ok()).unwrap_or_default();
+        Sessions { by_home: Mutex::default(), gap, next_start: Mutex::new(Instant::now()) }
+    }
+
+    /// Counts an operation, and returns how long it has to wait to keep to the rate.
+    fn count_start(&self) -> Duration {
+        let (mut next, now) = (lock(&self.next_start), Instant::now());
+        let start = now.max(*next);
+        *next = start + self.gap;
+        start - now
+    }
+}
 
 #[derive(Default)]
 struct Session {
@@ -97,7 +116,7 @@ impl<'a> FinalReads<'a> {
         let clients = (self.clients.concurrency as usize).div_ceil(readers.len().max(1)).min(self.reads.len());
         let asked = readers.iter().map(|reader| async move {
             let left = Unanswered { reads: (0..self.reads.len()).collect(), error: String::new() };
-            let mut session = lock(&sessions.0).remove(&reader.home).unwrap_or_default();
+            let mut session = lock(&sessions.by_home).remove(&reader.home).unwrap_or_default();
             let mut workers = mem::take(&mut session.clients);
             // This also ends the clients that are not needed, which may hold jobs that they have fetched in advance.
             workers.resize_with(clients, || {
@@ -111,11 +130,12 @@ impl<'a> FinalReads<'a> {
                 session,
                 expired: Duration::ZERO,
             });
-            let worked = join_all(workers.into_iter().map(|worker| self.work(worker, reader, &asking, stop))).await;
+            let worked =
+                join_all(workers.into_iter().map(|worker| self.work(worker, reader, (&asking, sessions), stop))).await;
             worked.into_iter().collect::<io::Result<()>>()?;
             let Asking { left, session, .. } = asking.into_inner().unwrap_or_else(PoisonError::into_inner);
             if left.reads.is_empty() {
-                lock(&sessions.0).insert(reader.home, session);
+                lock(&sessions.by_home).insert(reader.home, session);
             }
             Ok(left)
         });
@@ -136,7 +156,7 @@ impl<'a> FinalReads<'a> {
         &self,
         (mut process, mut client): (ProcessId, Box<dyn Client>),
         reader: &Reader,
-        asking: &Mutex<Asking>,
+        (asking, sessions): (&Mutex<Asking>, &Sessions),
         stop: &watch::Receiver<bool>,
     ) -> io::Result<()> {
         while !lock(asking).left.reads.is_empty() && !self.gives_up(reader, &lock(asking)) {
@@ -146,6 +166,17 @@ impl<'a> FinalReads<'a> {
                 _ = self.clients.prepare(&mut *client) => {}
             }
             let Some(position) = lock(asking).left.reads.pop_front() else { break };
+            // A repetition does not wait for its turn, because the node has only the time for recovery to answer.
+            if lock(asking).failures == 0 {
+                let wait = sessions.count_start();
+                if !wait.is_zero() {
+                    let _is_due = tokio::time::timeout(wait, told(stop)).await;
+                }
+                let mut asking = lock(asking);
+                if asking.failures == 0 {
+                    asking.last_success = (asking.last_success + wait).min(Instant::now());
+                }
+            }
             // A client may have a timeout of its own that is shorter than the wait.
             let read = match lock(asking).failures {
                 0 => self.reads[position].clone(),
@@ -155,6 +186,7 @@ impl<'a> FinalReads<'a> {
             let start = Instant::now();
             let mut answer = self.perform(&mut *client, process, &read, timeout, stop).await?;
             if let Some(next) = self.clients.workload.after_final(&answer.0) {
+                sessions.count_start();
                 answer = self.perform(&mut *client, process, &next, timeout, stop).await?;
             }
             let (event, is_unavailable) = answer;

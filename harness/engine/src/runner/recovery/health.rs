@@ -19,14 +19,20 @@ use std::time::Duration;
 
 const LINES_QUOTED: usize = 8;
 
+/// Returns those of these nodes that have to be healthy after the faults.
+pub(super) fn demanded(cluster: &Cluster, nodes: &[String]) -> Vec<String> {
+    let is_demanded = |node: &&String| {
+        let role = cluster.role_spec(node);
+        let has_to = cluster.test().checks_only_health() || role.must_regain_health && role.can_repeat_check();
+        has_to && !cluster.has_completed(node)
+    };
+    nodes.iter().filter(is_demanded).cloned().collect()
+}
+
 /// Waits for those of these nodes whose health is demanded. Returns whether one is accused.
 pub(super) async fn check(cluster: &Cluster, nodes: &[String], clock: Clock, progress: &mut Progress) -> bool {
     let is_only_check = cluster.test().checks_only_health();
-    let is_demanded = |node: &&String| {
-        let role = cluster.role_spec(node);
-        !cluster.has_completed(node) && (is_only_check || role.must_regain_health && role.can_repeat_check())
-    };
-    let demanded = Vec::from_iter(nodes.iter().filter(is_demanded));
+    let demanded = demanded(cluster, nodes);
     let answers = join_all(demanded.iter().map(|node| observe(cluster, node))).await;
     let unhealthy = Vec::from_iter(answers.into_iter().filter_map(Result::err));
 
@@ -127,6 +133,6 @@ fn violation(unhealthy: &Unhealthy, cluster: &Cluster, clock: Clock) -> (Violati
     (violation, Origin { said: error.clone(), ..Origin::new(identity, Some(node)) })
 }
 
-fn last_line(error: &str) -> String {
+pub(super) fn last_line(error: &str) -> String {
     plain(error.trim_end_matches([':', ' ', '\n']).lines().next_back().unwrap_or_default())
 }

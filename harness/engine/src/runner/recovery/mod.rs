@@ -1,6 +1,7 @@
 //! The phase of a run after the faults: the cluster has to serve again, to show its data, and to work as well as before.
 
 pub(super) mod comeback;
+mod consumers;
 mod damage;
 pub(super) mod digests;
 pub(super) mod final_reads;
@@ -19,8 +20,10 @@ use super::{
 };
 use crate::{
     checker::{Aftermath, CheckResult, Rounds},
-    cluster::activity::Kept,
-    generator::Generator,
+    client::DataType,
+    cluster::activity::{Activity, Kept},
+    future::join_all,
+    generator::{Generator, Stagger},
     history::{Fault, Outcome, ProcessId},
     lock,
     runner::{
@@ -33,11 +36,17 @@ use crate::{
     },
     verdict::{Gap, GapKind, RecoveryFailure, RetryOutcome, Shortfall, Topic, Weight},
 };
-use measure::{Calm, Measure};
+use consumers::Takes;
+use measure::{
+    Calm, Measure,
+    health::{HealthLoad, ability},
+};
 use requests::is_open_change;
 use service::{NotServed, await_service};
 use std::{
+    future::ready,
     mem,
+    ops::Range,
     pin::pin,
     sync::Arc,
     time::{Duration, Instant},
@@ -54,7 +63,7 @@ impl TestRun<'_> {
         worked: Worked,
         progress: &mut Progress,
     ) -> Result<(), RunError> {
-        let Worked { mut generator, next_process, core, healing } = worked;
+        let Worked { mut generator, mut next_process, core, healing } = worked;
         let core = self.core(core.unwrap_or_else(|| self.certain_members(progress)));
         let kept = mem::take(&mut *lock(&self.cluster.activity.kept_clients));
         let served = Ok(Duration::ZERO);
@@ -68,12 +77,15 @@ impl TestRun<'_> {
             return Ok(());
         }
         recovery.await_nodes(healing).await;
+        let asked = recovery.end_consumers(&mut next_process).await?;
         recovery.check_finally(&mut *generator, next_process).await?;
+        recovery.judge_consumers(asked);
         recovery.await_laggards().await;
         recovery.compare_replicas().await;
         recovery.audit().await?;
         Box::pin(recovery.measure(generator)).await?;
         recovery.watch_supervised().await;
+        Box::pin(recovery.measure_health()).await?;
         recovery.conclude();
         Ok(())
     }
@@ -114,7 +126,7 @@ impl TestRun<'_> {
         }
         let timeout = Duration::from_millis(self.test.operation_timeout_ms);
         let (kind, homes) = (self.workload.kind(), core.homes);
-        let served = await_service(&**self.system, kind, &core.nodes, homes, timeout, limit);
+        let served = await_service(&**self.system, kind, &core.nodes, homes, timeout, limit, self.test.limited_rate());
         tokio::select! {
             served = served => served.map_err(|error| {
                 let (limit, all) = (humantime::format_duration(limit), self.cluster.nodes().len());
@@ -202,6 +214,35 @@ impl Recovery<'_> {
         self.failures.extend(missing);
     }
 
+    /// Ends the clients of a queue. Returns the time in which they have asked for an item before that, if they had to.
+    async fn end_consumers(&mut self, next_process: &mut ProcessId) -> Result<Option<Range<u64>>, RunError> {
+        let (run, clients, faults) = (self.run, self.clients, &self.progress.faults);
+        if run.workload.kind().data() != DataType::Queue {
+            return Ok(None);
+        }
+        let consumers = Vec::from_iter(mem::take(&mut self.kept).into_values());
+        let has_to_deliver = self.failures.is_empty() && run.are_undone(faults) && self.progress.early_stop.is_none();
+        let last_heal = faults.iter().filter_map(|fault| fault.healed).max();
+        let Some(last_heal) = last_heal.filter(|_| has_to_deliver && !consumers.is_empty()) else { return Ok(None) };
+        let Some(takes) = Takes::of(&clients.history.so_far(), last_heal) else { return Ok(None) };
+        let takes: Box<dyn Generator> = match run.test.limited_rate() {
+            Some(rate) => Box::new(Stagger::new(takes, rate, run.test.seed)),
+            None => Box::new(takes),
+        };
+        let begun = clients.clock.now();
+        let end = begun + run.test.recovery_ms * 1_000_000;
+        let asked = clients.run_with(consumers, takes, &Activity::default(), end, &run.interrupt).await;
+        let (_, next) = asked.map_err(|error| run.history_error(error))?;
+        *next_process = next.max(*next_process);
+        Ok(Some(begun..clients.clock.now()))
+    }
+
+    fn judge_consumers(&mut self, asked: Option<Range<u64>>) {
+        if let Some(asked) = asked.filter(|_| !self.run.is_interrupted()) {
+            self.failures.extend(consumers::judge(&self.clients.history.so_far(), asked));
+        }
+    }
+
     /// Runs the final reads, or the commands that check.
     async fn check_finally(&mut self, generator: &mut dyn Generator, next_process: ProcessId) -> Result<(), RunError> {
         let answers = self.served.as_ref().err().is_none_or(|error| error.outcome == Some(Outcome::Ok));
@@ -258,14 +299,13 @@ impl Recovery<'_> {
             return Ok(());
         }
         let (asked, end) = (&run.test.abilities_to_repeat, self.progress.workload_end.unwrap_or_default());
-        // A control run takes the place of one whose last fault is healed at the end.
-        let middle = if asked.is_empty() { end / 2 } else { end };
-        let calm = &Calm::new(faults, middle, end..clock.now(), run.test.recovery_ms * 1_000_000);
+        let calm = &self.calm(end, Duration::from_millis(run.test.recovery_ms));
         // The user needs the data as it is, and the verdict cannot get worse.
         let damage = run.auditor().and_then(|auditor| integrity::failure(auditor.so_far(), run.test, faults));
         let has_violation = damage.is_some() || self.progress.early_stop.is_some();
         let requests = run.retry_requests(faults, clock);
-        let load = run.actors.resume(Resumption { clients: self.clients, calm, kept: mem::take(&mut self.kept) })?;
+        let kept = mem::take(&mut self.kept);
+        let load = run.actors.resume(Resumption { clients: self.clients, calm, kept, generator })?;
         let measured = async {
             let Some(load) = load.as_deref() else { return Ok(requests.await) };
             let measure = Measure { load, calm, clock, asked };
@@ -274,11 +314,43 @@ impl Recovery<'_> {
             } else if !run.are_undone(faults) {
                 Ok([measure.without_load(RetryOutcome::NotHealed), requests.await].concat())
             } else {
-                measure.take(generator, requests).await
+                measure.take(requests).await
             }
         };
         if let Some(retries) = unless_interrupted(&run.interrupt, measured).await {
             self.progress.retries = retries.map_err(|error| run.history_error(error))?;
+        }
+        Ok(())
+    }
+
+    /// The time from `idle` until now does not count as time for recovery.
+    fn calm(&self, idle: u64, recovery: Duration) -> Calm {
+        let end = self.progress.workload_end.unwrap_or_default();
+        // A control run takes the place of one whose last fault is healed at the end.
+        let middle = if self.run.test.abilities_to_repeat.is_empty() { end / 2 } else { end };
+        Calm::new(&self.progress.faults, middle, idle..self.clients.clock.now(), recovery.as_nanos() as u64)
+    }
+
+    /// A check may be rare, and so a node whose checks have all succeeded since the last fault needs no further one.
+    async fn measure_health(&mut self) -> Result<(), RunError> {
+        let (run, cluster, clock) = (self.run, self.run.cluster, self.clients.clock);
+        let is_decided = self.progress.retries.iter().any(|retry| retry.outcome == RetryOutcome::Failed);
+        if !self.failures.is_empty() || is_decided || !run.are_undone(&self.progress.faults) || run.is_interrupted() {
+            return Ok(());
+        }
+        let asked = &run.test.abilities_to_repeat;
+        let mut nodes = health::demanded(cluster, &self.core.names);
+        nodes.retain(|node| cluster.role_spec(node).can_repeat_check());
+        let has_failed = join_all(nodes.iter().map(|node| cluster.has_failed_check_in_calm(node)));
+        let mut has_failed = unless_interrupted(&run.interrupt, has_failed).await.unwrap_or_default().into_iter();
+        nodes.retain(|node| has_failed.next() == Some(true) || asked.contains(&ability(cluster, node)));
+        let Some(limit) = nodes.iter().map(|node| cluster.health_limit_of(node)).max() else { return Ok(()) };
+        // Beside a workload, the checks begin only after it.
+        let idle = if run.test.checks_only_health() { clock.now() } else { 0 };
+        let calm = &self.calm(idle, limit);
+        let measure = Measure { load: &HealthLoad { cluster, nodes, clock, calm }, calm, clock, asked };
+        if let Some(retries) = unless_interrupted(&run.interrupt, measure.take(ready(Vec::new()))).await {
+            self.progress.retries.extend(retries.map_err(|error| run.history_error(error))?);
         }
         Ok(())
     }

@@ -24,6 +24,8 @@ const FIRST_HOLDER: u64 = 1_000_000_000;
 const PAUSE: Duration = Duration::from_millis(100);
 /// Each attempt may start a program, so the pause grows to a tenth of the time so far, up to this.
 const PAUSE_MAX: Duration = Duration::from_millis(500);
+/// A service may need so many requests to replace its broken connections.
+const ATTEMPTS_MIN: f64 = 20.0;
 /// How long an operation after the workload may take at least. Much more would look like a standstill of the machine.
 const PATIENCE: Duration = Duration::from_millis(500);
 
@@ -56,10 +58,11 @@ pub async fn wait_for_service(
     timeout: Duration,
     limit: Duration,
 ) -> Result<Duration, String> {
-    await_service(system, kind, nodes, homes, timeout, limit).await.map_err(|error| error.sentence)
+    await_service(system, kind, nodes, homes, timeout, limit, None).await.map_err(|error| error.sentence)
 }
 
-/// As [`wait_for_service`], with the outcome of the last attempt.
+/// As [`wait_for_service`], with the outcome of the last attempt. The attempts keep to `rate`, if each client then has
+/// [`ATTEMPTS_MIN`] of them.
 pub(crate) async fn await_service(
     system: &dyn System,
     kind: OperationKind,
@@ -67,7 +70,10 @@ pub(crate) async fn await_service(
     homes: usize,
     timeout: Duration,
     limit: Duration,
+    rate: Option<f64>,
 ) -> Result<Duration, NotServed> {
+    let paced = rate.map_or(0.0, |rate| homes as f64 / rate);
+    let least_pause = Duration::from_secs_f64(paced.min(limit.as_secs_f64() / ATTEMPTS_MIN));
     let timeout = patient(timeout, limit);
     let has_register = ["write", "read"].iter().all(|function| system.offers(OperationKind::REGISTER, function));
     let kind = if has_register { OperationKind::REGISTER } else { kind };
@@ -115,7 +121,8 @@ pub(crate) async fn await_service(
                     break;
                 }
                 // The attempts before the limit stay close together, so that a late recovery still counts.
-                sleep((start.elapsed() / 10).min((limit + starting - next) / 4).clamp(PAUSE, PAUSE_MAX)).await;
+                let pause = (start.elapsed() / 10).min((limit + starting - next) / 4).clamp(PAUSE, PAUSE_MAX);
+                sleep(pause.max(least_pause)).await;
             }
             last
         }

@@ -34,7 +34,7 @@ pub async fn await_cluster(cluster: &Cluster, kind: OperationKind) -> Result<(),
         let timeout = Duration::from_millis(cluster.test().operation_timeout_ms);
         let nodes: Arc<[Endpoint]> = cluster.client_endpoints().into();
         let homes = nodes.iter().filter(|node| cluster.nodes().contains(&node.name)).count();
-        let served = await_service(system, kind, &nodes, homes, timeout, limit).await;
+        let served = await_service(system, kind, &nodes, homes, timeout, limit, cluster.test().limited_rate()).await;
         let sentence = |NotServed { sentence: error, has_timed_out, .. }| {
             let option = if has_timed_out { "--operation-timeout" } else { "--recovery" };
             let key = if cluster.profile().has_user_probes {

@@ -158,6 +158,7 @@ pub(crate) struct Resumption<'a> {
     pub clients: &'a Arc<Clients>,
     pub calm: &'a Calm,
     pub kept: Kept,
+    pub generator: Box<dyn Generator>,
 }
 
 /// The nodes that must serve after the faults have been healed.

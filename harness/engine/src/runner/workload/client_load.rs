@@ -15,11 +15,18 @@ use crate::{
     runner::{
         Clients, RunError,
         recovery::{
-            measure::{Calm, Load, Series, operations::Kinds, watchers},
+            measure::{
+                Calm, Load, Series,
+                left_keys::{LeftKeys, ToLeftKeys},
+                operations::Kinds,
+                watchers,
+            },
             service::patient,
         },
     },
     store::HistoryWriter,
+    test::Ability,
+    verdict::Retry,
 };
 use std::{
     collections::BTreeSet,
@@ -37,6 +44,8 @@ pub(super) struct ClientLoad<'a> {
     clients: Arc<Clients>,
     calm: &'a Calm,
     kinds: Kinds,
+    left_keys: LeftKeys,
+    generator: Mutex<Option<Box<dyn Generator>>>,
     /// The operations before the final reads, if the clients watch.
     watched: Vec<Operation>,
     kept: Mutex<Kept>,
@@ -47,7 +56,7 @@ pub(super) struct ClientLoad<'a> {
 
 impl<'a> ClientLoad<'a> {
     pub fn new(setting: Setting<'_>, resumption: Resumption<'a>) -> Result<ClientLoad<'a>, RunError> {
-        let Resumption { clients, calm, kept } = resumption;
+        let Resumption { clients, calm, kept, generator } = resumption;
         let (path, clock) = (setting.run.retries(), clients.clock);
         let history = HistoryWriter::create(&path, move || clock.now());
         let history = history.map_err(|error| RunError::Io { path: path.clone(), error })?;
@@ -57,6 +66,7 @@ impl<'a> ClientLoad<'a> {
         let due = workload.kind().due_function(&operations);
         operations.retain(|operation| operation.call_time < calm.pause.start);
         let kinds = Kinds::new(&operations, calm, workload.conditional_functions(), due);
+        let left_keys = LeftKeys::of(&operations);
         let clients = Clients {
             system: Arc::clone(&clients.system),
             nodes: Arc::clone(&clients.nodes),
@@ -71,6 +81,8 @@ impl<'a> ClientLoad<'a> {
             first_new_process: (last_process + 1).next_multiple_of(clients.concurrency * clients.homes as u64),
             calm,
             kinds,
+            generator: Mutex::new(Some(Box::new(ToLeftKeys { inner: generator, keys: left_keys.clone() }))),
+            left_keys,
             watched: if workload.kind() == OperationKind::Watch { operations } else { Vec::new() },
             kept_processes: kept.values().map(|(process, _)| *process).collect(),
             kept: Mutex::new(kept),
@@ -78,24 +90,37 @@ impl<'a> ClientLoad<'a> {
             path,
         })
     }
+
+    fn watchers(&self, later: &[Operation]) -> (Vec<Series>, Vec<Retry>) {
+        if self.watched.is_empty() {
+            return Default::default();
+        }
+        watchers::series(&Vec::from_iter(self.watched.iter().chain(later)), self.clients.concurrency, self.calm)
+    }
 }
 
 impl Load for ClientLoad<'_> {
     fn series(&self) -> Vec<Series> {
         let Clients { history, nodes, homes, concurrency, .. } = &*self.clients;
         let mut later = history.so_far();
-        let mut all = Vec::new();
-        if !self.watched.is_empty() {
-            all = watchers::series(&Vec::from_iter(self.watched.iter().chain(&later)), *concurrency, self.calm);
-        }
+        let (mut all, _) = self.watchers(&later);
         // The first operation of a client may only make it notice its broken connection.
         let mut unused = self.kept_processes.clone();
         later.retain(|operation| !unused.remove(&operation.process) || is_served(operation));
         for open in later.iter_mut().filter(|operation| operation.end_time.is_none()) {
             open.node = Some(nodes[home(open.process, *concurrency, *homes)].name.as_str().into());
         }
-        all.extend(self.kinds.series(&later, self.calm));
+        for mut series in self.kinds.series(&later, self.calm) {
+            if let Ability::Operation { function, only_reads: false, .. } = &series.ability {
+                series.left_key = self.left_keys.of_function(function);
+            }
+            all.push(series);
+        }
         all
+    }
+
+    fn unmeasured(&self) -> Vec<Retry> {
+        self.watchers(&self.clients.history.so_far()).1
     }
 
     fn may_run(&self) -> bool {
@@ -106,11 +131,8 @@ impl Load for ClientLoad<'_> {
         false
     }
 
-    fn run<'a>(
-        &'a self,
-        generator: Box<dyn Generator>,
-        stop: &'a watch::Receiver<bool>,
-    ) -> BoxFuture<'a, io::Result<()>> {
+    fn run<'a>(&'a self, stop: &'a watch::Receiver<bool>) -> BoxFuture<'a, io::Result<()>> {
+        let generator = lock(&self.generator).take().expect("a load runs once");
         Box::pin(async move {
             let clients = self.clients.resume(mem::take(&mut *lock(&self.kept)), self.first_new_process);
             let activity = Activity::default();

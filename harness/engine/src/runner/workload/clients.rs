@@ -147,10 +147,10 @@ impl Clients {
         }
     }
 
-    /// Returns whether a client may hold jobs, leases or partitions of a log, which the final reads would wait for.
+    /// Returns whether a client may hold leases or partitions of a log, which the final reads would wait for.
     fn may_hold_data(&self, process: ProcessId, client: &mut dyn Client) -> bool {
         match (self.workload.kind(), self.workload.kind().data()) {
-            (OperationKind::Lease, _) | (_, DataType::Queue) => true,
+            (OperationKind::Lease, _) => true,
             (_, DataType::Log) => !client.continue_as(process),
             _ => false,
         }

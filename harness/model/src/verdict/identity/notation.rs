@@ -34,7 +34,7 @@ impl CommandFailure<'_> {
                 format!("{message}{PLACE}{frame} [{}]", literal(source))
             }
             Self::Signal { message, signal } => format!("{message} [{signal}]"),
-            Self::AfterLine { message, line } => format!("{message} [{LINE_BEFORE}{}]", literal(&line)),
+            Self::AfterLine { message, line } => after_line(&message, &line),
             Self::Test { name: Some(name), error } => format!("{}: {}", literal(name), masked(error)),
             Self::Test { name: None, error } => format!("an unexpected error: {}", masked(error)),
             Self::Deadlock => DEADLOCK.to_owned(),
@@ -46,6 +46,11 @@ impl CommandFailure<'_> {
 
 pub fn deadlock_of_node() -> Identity {
     Identity::Crash { message: DEADLOCK.to_owned(), frames: Vec::new(), status: String::new() }
+}
+
+/// Returns a message with the line of output that tells its cause. The message alone covers that form.
+pub(crate) fn after_line(message: &str, line: &str) -> String {
+    format!("{message} [{LINE_BEFORE}{}]", line.replace('*', ""))
 }
 
 /// Returns the line that the history has in place of the output of a command whose child has crashed.
@@ -66,7 +71,7 @@ pub(super) fn lacks_cause(message: &str) -> bool {
     has_signal || (needs_place(message) && !message.contains(PLACE))
 }
 
-fn before_brackets(message: &str) -> Option<&str> {
+pub(super) fn before_brackets(message: &str) -> Option<&str> {
     let message = message.strip_suffix(']')?;
     [STATEMENT, SIGNAL, LINE_BEFORE].iter().find_map(|start| Some(message.split_once(&format!(" [{start}"))?.0))
 }

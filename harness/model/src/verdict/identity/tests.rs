@@ -40,6 +40,17 @@ fn an_end_without_a_report_is_known_by_its_status_and_its_last_error() {
 }
 
 #[test]
+fn the_fatal_line_before_a_usual_last_error_tells_two_ends_apart() {
+    let last = "LOG: aborting startup due to startup process failure\nLOG: database system is shut down";
+    let refusal = "FATAL: the database system is starting up";
+    let with = |cause: &str| ended("exit status: 1", &format!("{cause}\n{last}"));
+    let (no_checkpoint, no_file) = ("PANIC: could not locate a checkpoint", "FATAL: could not open the map");
+    assert!(!with(no_checkpoint).covers(&with(no_file)) && !with(no_file).covers(&with(no_checkpoint)));
+    assert_eq!(with(no_file), with(&format!("{refusal}\n{no_file}\n{refusal}")));
+    assert!(ended("exit status: 1", last).covers(&with(no_file)), "a stored entry has only the last error");
+}
+
+#[test]
 fn lines_and_messages_are_known_by_their_masked_text() {
     let line = |text| of("logs", "Clean Logs", "", text);
     assert_eq!(line("Sat Dec 26 12:00:00 2026 ERROR no log\nnext"), line("Sun Jan  3 01:00:00 2027 ERROR no log"));

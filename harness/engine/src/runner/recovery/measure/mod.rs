@@ -5,6 +5,8 @@
 //! not begin if the end of the workload has decided them.
 
 mod calm;
+pub(crate) mod health;
+pub(crate) mod left_keys;
 pub(crate) mod operations;
 mod rule;
 mod series;
@@ -17,7 +19,6 @@ pub(crate) use series::{Answer, Failure, Series, Try};
 
 use crate::{
     future::BoxFuture,
-    generator::Generator,
     runner::Clock,
     test::Ability,
     verdict::{Retry, RetryOutcome},
@@ -31,6 +32,11 @@ use tokio::sync::watch;
 pub(crate) trait Load: Send + Sync {
     fn series(&self) -> Vec<Series>;
 
+    /// Returns the actors that have no series, because they have never had a success.
+    fn unmeasured(&self) -> Vec<Retry> {
+        Vec::new()
+    }
+
     /// Returns whether the data may be changed.
     fn may_run(&self) -> bool;
 
@@ -38,11 +44,7 @@ pub(crate) trait Load: Send + Sync {
     fn follows_checks(&self) -> bool;
 
     /// Goes on with the workload until `stop` is true.
-    fn run<'a>(
-        &'a self,
-        generator: Box<dyn Generator>,
-        stop: &'a watch::Receiver<bool>,
-    ) -> BoxFuture<'a, io::Result<()>>;
+    fn run<'a>(&'a self, stop: &'a watch::Receiver<bool>) -> BoxFuture<'a, io::Result<()>>;
 
     /// Waits until the series may have changed. `waited` is the time since the load began.
     fn changed(&self, waited: Duration) -> BoxFuture<'_, ()>;
@@ -59,13 +61,10 @@ pub(super) struct Measure<'a> {
 impl Measure<'_> {
     /// Lets the load go on until each kind is decided, and then until the requests to the system's operator have been repeated.
     /// Those are faults, too, so the tries beside them do not count.
-    pub async fn take(
-        &self,
-        generator: Box<dyn Generator>,
-        requests: impl Future<Output = Vec<Retry>>,
-    ) -> io::Result<Vec<Retry>> {
+    pub async fn take(&self, requests: impl Future<Output = Vec<Retry>>) -> io::Result<Vec<Retry>> {
         let mut all = pin!(async {
             let mut retries = self.await_outcomes().await;
+            retries.extend(self.load.unmeasured());
             retries.extend(requests.await);
             retries
         });
@@ -78,7 +77,7 @@ impl Measure<'_> {
             stop.send_replace(true);
             Ok(retries)
         };
-        let (mut retries, ()) = tokio::try_join!(biased; decided, self.load.run(generator, &stopped))?;
+        let (mut retries, ()) = tokio::try_join!(biased; decided, self.load.run(&stopped))?;
         // A command that hangs shows that only when the load has stopped.
         for Standing { retry, .. } in self.standings() {
             let is_known = retries.iter().any(|earlier| earlier.ability == retry.ability && earlier.sample.is_none());

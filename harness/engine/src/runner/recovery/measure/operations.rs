@@ -155,6 +155,7 @@ impl Workload {
             count: self.counts.get(node).copied().unwrap_or_default(),
             is_awaited: false,
             has_reached_server: true,
+            left_key: None,
         }
     }
 
@@ -180,6 +181,7 @@ impl Workload {
             count: self.counts.values().copied().max().unwrap_or_default(),
             is_awaited: self.last_failure.is_some(),
             has_reached_server: true,
+            left_key: None,
         }
     }
 }

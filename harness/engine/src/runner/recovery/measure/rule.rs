@@ -55,7 +55,7 @@ pub(super) fn judge(all: &[Series], calm: &Calm, now: u64, is_sampled: impl Fn(&
                 Standing { retry: Retry { is_slow: is_delay, ..retry(series, outcome, Some(failure)) }, is_final: true }
             }
             None if is_sampled(series) => judge.sample(),
-            None if judge.has_passed(is_load_enough) => {
+            None if series.left_key.is_none() && judge.has_passed(is_load_enough) => {
                 Standing { retry: retry(series, RetryOutcome::Worked, None), is_final: true }
             }
             None => judge.sample(),
@@ -66,6 +66,10 @@ pub(super) fn judge(all: &[Series], calm: &Calm, now: u64, is_sampled: impl Fn(&
 
 fn retry(series: &Series, outcome: RetryOutcome, failure: Option<&Try>) -> Retry {
     let error = failure.map_or("it has not run since the last fault", Try::error);
+    let error = match &series.left_key {
+        Some(key) if failure.is_some() => format!("{error}, for the key {key}"),
+        _ => error.to_owned(),
+    };
     Retry { time: failure.map(|failure| failure.ended), ..Retry::new(series.ability.clone(), outcome, error) }
 }
 
@@ -144,10 +148,10 @@ impl<'a> Judge<'a> {
             RetryOutcome::NotTried
         } else if sample.is_tolerable() {
             RetryOutcome::Worked
-        } else if has_only_failures && sample.is_surely_worse() {
+        } else if has_only_failures && sample.is_surely_worse() && self.series.left_key.is_none() {
             RetryOutcome::Failed
         } else {
-            // The tries before the faults may be too few, or the share of failures may grow with time alone.
+            // The tries before the faults may be too few, the share of failures may grow with time alone, or a key may be full.
             RetryOutcome::Suspect
         };
         let waited = self.calm.load_between(self.calm.last_heal(), self.now);

@@ -17,6 +17,8 @@ pub(crate) struct Series {
     pub is_awaited: bool,
     /// Whether its tries have gone to all nodes that may serve it. If not, their failures prove nothing.
     pub has_reached_server: bool,
+    /// A key that has not accepted a change again, and gets its tries until it does.
+    pub left_key: Option<String>,
 }
 
 /// Its times are in ns since the start of the workload.
@@ -57,7 +59,7 @@ impl Series {
     pub fn new(ability: Ability, tries: Vec<Try>, calm: &Calm) -> Series {
         let before = failures(tries.iter().filter(|attempt| attempt.ended < calm.first_fault()));
         let count = tries.iter().filter(|attempt| attempt.begun < calm.pause.end).count();
-        Series { ability, tries, before, count, is_awaited: false, has_reached_server: true }
+        Series { ability, tries, before, count, is_awaited: false, has_reached_server: true, left_key: None }
     }
 
     pub fn since(&self, time: u64) -> &[Try] {

@@ -8,6 +8,7 @@ use super::{
 use crate::{
     history::{Operation, Outcome},
     test::Ability,
+    verdict::{Retry, RetryOutcome},
 };
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,14 +18,14 @@ const EMPTY_ANSWERS_MIN: usize = 20;
 /// A watcher with so many errors in a row may ask a follower. The series of the function `watch` judges errors.
 const ERRORS_MAX: usize = 10;
 
-/// A process and its successors are one of `concurrency` clients.
-pub(crate) fn series(operations: &[&Operation], concurrency: u64, calm: &Calm) -> Vec<Series> {
+/// Returns the series, and the watchers that cannot be measured. A process and its successors are one of `concurrency` clients.
+pub(crate) fn series(operations: &[&Operation], concurrency: u64, calm: &Calm) -> (Vec<Series>, Vec<Retry>) {
     let mut clients = BTreeMap::<_, Vec<&Operation>>::new();
     for operation in operations {
         clients.entry(operation.process % concurrency).or_default().push(operation);
     }
     let writes = Writes::of(operations);
-    let mut all = Vec::new();
+    let (mut all, mut unmeasured) = (Vec::new(), Vec::new());
     for watches in clients.values() {
         let is_watcher = watches.iter().all(|operation| operation.f == "watch");
         let last_answer = watches.iter().rev().take(ERRORS_MAX).find(|watch| watch.outcome == Outcome::Ok);
@@ -37,10 +38,12 @@ pub(crate) fn series(operations: &[&Operation], concurrency: u64, calm: &Calm) -
             // A stream may deliver only to clients that wait for longer than those of the workload do.
             if !watcher.got.is_empty() {
                 all.push(Series { is_awaited: true, ..Series::new(ability, tries, calm) });
+            } else if watcher.empty_answers >= EMPTY_ANSWERS_MIN && !writes.all.is_empty() {
+                unmeasured.push(Retry::new(ability, RetryOutcome::NeverWorked, "it got no change"));
             }
         }
     }
-    all
+    (all, unmeasured)
 }
 
 /// The acknowledged writes, in the order of their ends. The workload writes each value once.

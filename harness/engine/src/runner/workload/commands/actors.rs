@@ -83,7 +83,8 @@ impl Actors for CommandRunner<'_> {
     }
 
     fn resume<'a>(&'a self, resumption: Resumption<'a>) -> Result<Option<Box<dyn Load + 'a>>, RunError> {
-        Ok(Some(Box::new(CommandLoad { runner: self, clients: resumption.clients, calm: resumption.calm })))
+        let Resumption { clients, calm, generator, .. } = resumption;
+        Ok(Some(Box::new(CommandLoad { runner: self, clients, calm, generator: Some(generator).into() })))
     }
 
     fn finish<'a>(&'a self, ending: Ending<'a>) -> BoxFuture<'a, Result<Unfinished, RunError>> {

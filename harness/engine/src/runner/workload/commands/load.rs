@@ -13,7 +13,7 @@ use crate::{
 };
 use std::{
     io,
-    sync::{Arc, atomic::Ordering::Relaxed},
+    sync::{Arc, Mutex, atomic::Ordering::Relaxed},
     time::Duration,
 };
 use tokio::{sync::watch, time::timeout};
@@ -25,6 +25,7 @@ pub(super) struct CommandLoad<'a> {
     pub runner: &'a CommandRunner<'a>,
     pub clients: &'a Arc<Clients>,
     pub calm: &'a Calm,
+    pub generator: Mutex<Option<Box<dyn Generator>>>,
 }
 
 impl Load for CommandLoad<'_> {
@@ -50,11 +51,8 @@ impl Load for CommandLoad<'_> {
         self.runner.has_last_checks()
     }
 
-    fn run<'a>(
-        &'a self,
-        generator: Box<dyn Generator>,
-        stop: &'a watch::Receiver<bool>,
-    ) -> BoxFuture<'a, io::Result<()>> {
+    fn run<'a>(&'a self, stop: &'a watch::Receiver<bool>) -> BoxFuture<'a, io::Result<()>> {
+        let generator = lock(&self.generator).take().expect("a load runs once");
         Box::pin(async move {
             let (runner, clients) = (self.runner, self.clients);
             let last_process = clients.history.so_far().iter().map(|start| start.process).max().unwrap_or(0);
