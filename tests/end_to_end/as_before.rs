@@ -223,7 +223,7 @@ serve(through_n1(keep))";
     };
     let options = format!("{OPTIONS} --workload queue --consistency at-least-once");
     let said = broker("True").simulate(&options, 3);
-    assert!(said.contains("the consumers of the workload got nothing"), "{said}");
+    assert!(said.contains("the consumers of the workload did not work again"), "{said}");
     broker("age < 2").simulate(&options, 0);
 }
 
@@ -242,6 +242,17 @@ fn a_health_check_has_to_succeed_as_often_as_without_faults() {
     let said = service("[ ! -e /tmp/again ] || [ $((count % 10)) = 0 ]").run(test, 3);
     assert!(said.contains("the health check of n1"), "{said}");
     service("[ $((count % 3)) != 0 ]").run(test, 0);
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn failures_in_a_row_at_a_low_rate_are_no_outage_if_they_are_usual() {
+    let server = "import random
+store = in_memory()
+serve(lambda it: error(11, 'busy') if random.random() < 0.6 else store(it))";
+    let store = SmallSystem::new(server).node("fail_over = '2s'");
+    let said = store.simulate("--nemesis none --time-limit 60s --rate 2 --workload set --recovery 60s", 0);
+    assert!(said.contains("too few requests to show an outage"), "{said}");
 }
 
 #[test]

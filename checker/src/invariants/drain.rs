@@ -9,6 +9,8 @@ use std::time::Duration;
 const COPIES_MAX: usize = 3;
 /// A round has at least so many requests for a queue that may have items. Some queues answer from only a few of their servers.
 const REQUESTS_MIN: usize = 4;
+/// Such a queue may answer "empty" four times in five, and still hardly ever so many times in a row.
+const EMPTY_ANSWERS_MIN: usize = 64;
 
 /// All times are in ns.
 #[derive(Default)]
@@ -68,6 +70,11 @@ impl Drain {
         let since = last_empty.map_or(0, |empty| empty.call_time);
         let recent = self.final_deliveries.iter().filter(|time| **time > since).count();
         REQUESTS_MIN + recent.min(self.progress as usize)
+    }
+
+    /// Returns the number of further requests that make sure of a loss, given the starts of the queue's empty answers.
+    pub fn confirmations(&self, empty_answers: impl Iterator<Item = u64>) -> usize {
+        EMPTY_ANSWERS_MIN.saturating_sub(empty_answers.filter(|start| *start >= self.last_delivery).count())
     }
 
     /// Describes a queue that has not drained. `due` is the number of its items that no client has finished.

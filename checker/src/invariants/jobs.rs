@@ -208,6 +208,12 @@ impl Checker for Jobs {
         let queues = Jobs::queues(record).unwrap_or_default();
         let progress = self.last_progress(&queues, ending);
         for queue in queues {
+            let take = Invocation::new("take", json!([queue.operations[0].input[0], null]));
+            if self.loss(&queue, record, ending, progress).is_some() {
+                let empties = queue.operations.iter().filter(|it| is_empty(it) && ending.is_final(it));
+                let count = queue.drain(ending).confirmations(empties.map(|empty| empty.call_time));
+                takes.extend(std::iter::repeat_n(take.clone(), count));
+            }
             if !self.is_open(&queue, record, ending, progress) {
                 continue;
             }
@@ -215,7 +221,6 @@ impl Checker for Jobs {
             let inside = queue.jobs.iter().filter(|job| job.ack.is_none_or(|ack| ack.outcome != Outcome::Ok)).count();
             let least = queue.drain(ending).requests(queue.operations.iter().copied().rfind(|it| is_empty(it)));
             let count = if queue.found_empty().is_some() { least } else { least.max(inside + 1) };
-            let take = Invocation::new("take", json!([queue.operations[0].input[0], null]));
             takes.extend(std::iter::repeat_n(take, count));
         }
         takes

@@ -10,13 +10,16 @@
 
 use super::availability::{gaps, is_served, nanos, served_times};
 use super::majority::{NODES_MAX, Stretch, covered, healthy_stretches};
-use crate::history::Operation;
+use crate::history::{Fault, Operation, Outcome};
 use crate::{
-    Budget, CheckResult, Checker, Record, Verdict, Violation, Witness, property::Property, verdict::VIOLATIONS_MAX,
+    Budget, CheckResult, Checker, Record, Remark, Verdict, Violation, Witness, property::Property,
+    verdict::VIOLATIONS_MAX,
 };
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
 pub const NAME: &str = "availability";
+/// A system that fails some of its requests at all times has an outage by chance with at most this probability.
+const CHANCE_MAX: f64 = 1e-6;
 
 /// The rule that a healthy majority serves clients. A violation concerns liveness: the system was still safe.
 #[derive(Clone, Copy, Debug, Default)]
@@ -27,6 +30,8 @@ struct Outage {
     gap: (u64, u64),
     stretch: Stretch,
     attempts: usize,
+    /// Whether its attempts are too many for broken connections and chance to explain them.
+    is_certain: bool,
 }
 
 /// Returns the outage in this gap, if clients tried for longer than `limit` in the part of the gap that lies within the
@@ -47,11 +52,48 @@ fn outage(record: &Record, gap: (u64, u64), stretch: Stretch, limit: u64) -> Opt
     let first = vain.iter().map(|operation| operation.call_time.max(from)).min()?;
     let last = vain.iter().map(|operation| end(operation).min(to)).max()?;
     // The client of the node that serves again may still have been starting.
-    (last - first > limit + nanos(record.client_start)).then_some(Outage {
-        gap: (first, last),
-        stretch,
-        attempts: vain.len(),
-    })
+    if last - first <= limit + nanos(record.client_start) {
+        return None;
+    }
+    let has_long_wait = vain.iter().any(|operation| end(operation).min(to) - operation.call_time.max(from) > limit);
+    let is_certain = has_long_wait || chance(record, &vain, gap.0, limit) <= CHANCE_MAX;
+    Some(Outage { gap: (first, last), stretch, attempts: vain.len(), is_certain })
+}
+
+/// Returns the probability of so many failures in a row somewhere in the run, at the rates of the times in which the system has
+/// worked without faults. The first attempt of a client that was served before `since` may have met a broken connection.
+fn chance(record: &Record, vain: &[&Operation], since: u64, limit: u64) -> f64 {
+    let served = served_times(record);
+    let long_gaps = gaps(&served, 0, record.end_of_workload()).filter(|(from, to)| to - from > limit);
+    let fail_overs = record.faults.iter().filter_map(Fault::period).map(|(from, to)| (from, to.saturating_add(limit)));
+    let unusual = Vec::from_iter(long_gaps.chain(fail_overs));
+    let (mut usual, mut refused, mut unknown) = (0_u32, 0_u32, 0_u32);
+    let mut connected = BTreeSet::new();
+    for operation in record.operations.iter().filter(|operation| operation.call_time <= record.end_of_workload()) {
+        if is_served(operation) && operation.call_time <= since {
+            connected.insert(operation.process);
+        }
+        if unusual.iter().all(|(from, to)| operation.last_time() <= *from || operation.call_time >= *to) {
+            usual += 1;
+            refused += u32::from(operation.outcome == Outcome::Fail && !is_served(operation));
+            unknown += u32::from(operation.outcome == Outcome::Info);
+        }
+    }
+    let mut chance = record.operations.len() as f64;
+    for operation in vain.iter().filter(|operation| !connected.remove(&operation.process)) {
+        let alike = if operation.outcome == Outcome::Fail { refused } else { unknown };
+        chance *= f64::from(alike) / f64::from(usual.max(1));
+    }
+    chance
+}
+
+/// Returns the longest outage in each gap of the service, within the intervals that were healthy for longer than `limit`.
+fn outages(record: &Record, stretches: &[Stretch], limit: u64) -> Vec<Outage> {
+    let longest = |gap| {
+        let all = stretches.iter().filter_map(|stretch| outage(record, gap, *stretch, limit));
+        all.max_by_key(|outage| (outage.is_certain, outage.gap.1 - outage.gap.0))
+    };
+    gaps(&served_times(record), 0, record.end_of_workload()).filter_map(longest).collect()
 }
 
 /// Returns for how long clients had waited for a healthy majority when the load ended, in ns.
@@ -83,7 +125,7 @@ impl Checker for AvailabilityRule {
 
     fn check(&self, record: &Record, _budget: Budget) -> CheckResult {
         let limit = nanos(record.fail_over);
-        if limit == 0 || record.nodes.is_empty() || record.nodes.len() > NODES_MAX {
+        if !can_judge(record) {
             let summary = format!("the rule needs the time that a failover may take, and 1 to {NODES_MAX} nodes");
             return CheckResult { verdict: Verdict::Unknown, summary, ..CheckResult::default() };
         }
@@ -92,12 +134,8 @@ impl Checker for AvailabilityRule {
         let mut stretches = healthy_stretches(record, 0, end);
         let last_wait = last_wait(record, &served, &stretches).unwrap_or(0);
         stretches.retain(|stretch| stretch.to - stretch.from > limit);
-        let outages: Vec<Outage> = gaps(&served, 0, end)
-            .filter_map(|gap| {
-                let all = stretches.iter().filter_map(|stretch| outage(record, gap, *stretch, limit));
-                all.max_by_key(|outage| outage.gap.1 - outage.gap.0)
-            })
-            .collect();
+        let mut outages = outages(record, &stretches, limit);
+        outages.retain(|outage| outage.is_certain);
         let healthy = covered(&stretches, 0, end);
         let longest = outages.iter().map(|outage| outage.gap.1 - outage.gap.0).max().unwrap_or(0);
         let counts = crate::sort::tree([
@@ -119,6 +157,22 @@ impl Checker for AvailabilityRule {
         CheckResult { verdict, summary, violations: violations.into_iter().take(VIOLATIONS_MAX).collect(), counts }
             .not_judged_unless(healthy > 0, &nothing)
     }
+
+    fn remarks(&self, record: &Record) -> Vec<Remark> {
+        if !can_judge(record) {
+            return Vec::new();
+        }
+        let outages = outages(record, &healthy_stretches(record, 0, record.end_of_workload()), nanos(record.fail_over));
+        let unclear = outages.iter().filter(|outage| !outage.is_certain).count() as u64;
+        Remark::of_counts([(
+            unclear,
+            "of the gaps in the service had too few requests to show an outage; raise --rate",
+        )])
+    }
+}
+
+fn can_judge(record: &Record) -> bool {
+    !record.fail_over.is_zero() && (1..=NODES_MAX).contains(&record.nodes.len())
 }
 
 /// Formats a time in seconds: `3 s`, `16.32 s`.

@@ -166,10 +166,13 @@ pub(crate) fn last_error<'a>(lines: &'a [String], status: &str) -> Option<&'a st
 /// Returns the line that a server has marked as fatal, before the few with which it ends after any such error. A server may also
 /// mark each refused client, so a line that says more about an error is preferred.
 pub(crate) fn fatal_error(lines: &[String]) -> Option<&str> {
-    let is_fatal = |line: &&String| error_words(line).iter().any(|word| FATAL.contains(&word.as_str()));
-    let fatal = Vec::from_iter(spoken(lines).rev().take(SHUTDOWN_LINES).filter(is_fatal));
+    let fatal = Vec::from_iter(spoken(lines).rev().take(SHUTDOWN_LINES).filter(|line| is_fatal(line)));
     let explained = fatal.iter().find(|line| error_words(line).len() > 1);
     explained.or(fatal.last()).map(|line| line.as_str())
+}
+
+pub(crate) fn is_fatal(line: &str) -> bool {
+    error_words(line).iter().any(|word| FATAL.contains(&word.as_str()))
 }
 
 fn error_words(line: &str) -> Vec<String> {

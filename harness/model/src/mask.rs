@@ -12,6 +12,8 @@ const UNITS: &str = "ns us µs ms s m h sec secs second seconds millisecond mill
     gib byte bytes";
 /// The number after one of these words names an error.
 const CODES: &str = "errno code status signal sqlstate";
+/// So does a status of HTTP after one of these.
+const BEFORE_STATUS: &str = "error http";
 const NAMES_WITH_DIGITS: &str =
     "crc32 crc32c crc64 md5 sha1 sha256 sha512 utf8 base64 ipv4 ipv6 http2 int32 int64 uint32 uint64";
 /// The value after one of these words names a thing of one run.
@@ -143,7 +145,9 @@ fn varies(words: &[Word<'_>], at: usize) -> bool {
     let key = back(1).filter(|key| key.gap.chars().all(|letter| " :=\"'([-".contains(letter)));
     if word.contains(|letter: char| letter.is_ascii_digit()) {
         let is_os_error = |key: &Word<'_>| key.text == "error" && back(2).is_some_and(|it| it.text == "os");
-        let is_code = key.is_some_and(|key| has(CODES, key.text) || is_os_error(key)) && word.len() <= 5;
+        let is_http_error = |key: &Word<'_>| has(BEFORE_STATUS, key.text) && is_error_status(word);
+        let is_code =
+            key.is_some_and(|key| has(CODES, key.text) || is_os_error(key) || is_http_error(key)) && word.len() <= 5;
         let versioned = word.strip_suffix(|letter: char| letter.is_ascii_digit()).and_then(|it| it.strip_suffix('V'));
         return !is_code && !has(NAMES_WITH_DIGITS, word) && !versioned.is_some_and(is_identifier);
     }
@@ -157,6 +161,18 @@ fn varies(words: &[Word<'_>], at: usize) -> bool {
     });
     let is_drawn = is_random(word) || is_random_in_file_name(words, at);
     is_value || is_drawn && !is_identifier(word) || word == "MainThread"
+}
+
+fn is_error_status(word: &str) -> bool {
+    matches!(word.parse::<u16>(), Ok(400..=431 | 500..=511))
+}
+
+/// Masks the statuses of HTTP in a masked line, as stored identities may have done.
+pub(crate) fn without_statuses(line: &str) -> String {
+    let words = words(line);
+    let follows_key = |at: usize| at > 0 && has(BEFORE_STATUS, words[at - 1].text);
+    let text = |at: usize| if follows_key(at) && is_error_status(words[at].text) { MASK } else { words[at].text };
+    (0..words.len()).flat_map(|at| [text(at), words[at].gap]).collect()
 }
 
 /// Returns whether a word is a part of the name of a file, and may differ in the next run.

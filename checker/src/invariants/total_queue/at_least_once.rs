@@ -169,13 +169,20 @@ impl Checker for AtLeastOnce {
         let queues = queues(&record.operations).unwrap_or_default();
         let progress = self.last_progress(&queues, ending);
         for (key, queue) in queues {
+            let dequeue = Invocation::new("dequeue", json!([key, null]));
+            if let Fate::Lost(empty) = queue.fate(ending, progress) {
+                let is_alike = |it: &&Operation| it.input == empty.input && it.output == empty.output;
+                let empties = record.operations.iter().filter(|it| ending.is_final(it)).filter(is_alike);
+                let count = queue.drain(ending).confirmations(empties.map(|empty| empty.call_time));
+                dequeues.extend(std::iter::repeat_n(dequeue.clone(), count));
+            }
             if !queue.is_open(ending, progress) {
                 continue;
             }
             let least = queue.drain(ending).requests(queue.emptied);
             let is_seen_empty = queue.emptied.is_some_and(|empty| ending.is_final(empty));
             let count = if is_seen_empty { least } else { least + queue.missing().len() };
-            dequeues.extend(std::iter::repeat_n(Invocation::new("dequeue", json!([key, null])), count));
+            dequeues.extend(std::iter::repeat_n(dequeue, count));
         }
         dequeues
     }

@@ -70,7 +70,8 @@ fn an_element_is_lost_only_if_its_queue_is_empty_after_the_time_for_recovery() {
     for open in [&[][..], &[1, 0], &[1, 1, 1, 1, 1], &[1, 0, 0, 0, 1]] {
         assert_eq!(after(open), (Verdict::Unknown, true), "{open:?}");
     }
-    assert_eq!(after(&[1, 0, 0, 0]), (Verdict::Invalid, false));
+    assert_eq!(after(&[1, 0, 0, 0]), (Verdict::Invalid, true), "it may answer from only some of its servers");
+    assert_eq!(after(&[&[1][..], &[0; 64]].concat()), (Verdict::Invalid, false));
     assert_eq!(after(&[2, 0, 2, 1]), (Verdict::Valid, true));
     assert_eq!(after(&[2, 1, 0]), (Verdict::Valid, false));
     assert_eq!(after(&[2, 0, 2, 1, 0]), (Verdict::Valid, true), "a queue that repeats has to stay empty");

@@ -23,6 +23,9 @@ fn the_time_for_recovery_counts_from_the_last_delivery_that_may_have_happened() 
         );
         story.add(2, "take", (), ());
         assert_eq!(story.property(&jobs).as_deref(), Some("Lost Job"));
+        let confirmations = jobs.further_operations(&story.0).len();
+        assert!(confirmations > 50, "it may answer from only some of its servers");
+        (0..confirmations).for_each(|_| _ = story.add(2, "take", (), ()));
         assert_eq!(jobs.further_operations(&story.0), []);
         story.change_clock(1);
         assert_eq!(story.check(&jobs).verdict, Verdict::Unknown);

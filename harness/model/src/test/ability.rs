@@ -13,6 +13,8 @@ pub enum Ability {
     Watcher { node: Option<String> },
     /// A file of `--commands`, or a test that it reports. It has a node if it runs on one.
     Command { name: String, test: Option<String>, node: Option<String> },
+    /// The clients of the workload that take items from queues.
+    Consumers,
     /// The health check of a node.
     Health { role: String, node: String },
     /// A fault that the system carries out itself: an action, or a change of the members.
@@ -25,6 +27,7 @@ impl Ability {
         match self {
             Ability::Operation { function: name, .. } | Ability::Command { name, .. } => name.clone(),
             Ability::Watcher { .. } => "watcher".to_owned(),
+            Ability::Consumers => "consumers".to_owned(),
             Ability::Health { role, .. } => format!("health of {role}"),
             Ability::Request { nemesis, action: Some(action), .. } => format!("{nemesis} {action}"),
             Ability::Request { nemesis, .. } => nemesis.clone(),
@@ -49,6 +52,7 @@ impl fmt::Display for Ability {
             Ability::Operation { function, .. } => write!(f, "the operation `{function}`"),
             Ability::Watcher { node: Some(node) } => write!(f, "the watcher at {node}"),
             Ability::Watcher { node: None } => f.write_str("a watcher"),
+            Ability::Consumers => f.write_str("the delivery to the consumers of the workload"),
             Ability::Health { role, node } => write!(f, "the health check of {node} ({role})"),
             Ability::Request { action: Some(action), .. } => write!(f, "the action {action}"),
             Ability::Request { nemesis, kind, .. } => write!(f, "the change `{nemesis} {kind}`"),

@@ -8,7 +8,7 @@ use crate::{
         Violation, assertions, judge::is_gate, objects::WrongAnswer, property::Property, raft_messages, raft_safety,
     },
     crash::{self, Report},
-    mask::masked,
+    mask::{masked, without_statuses},
     pattern::matches,
     symptom::RECOVERY,
 };
@@ -114,7 +114,7 @@ impl Identity {
     }
 
     pub fn of_command(name: &str, status: &str, output: &[String]) -> Identity {
-        let failure = match Identity::of_end(status, output) {
+        let failure = match Identity::of_last_words(status, output, None) {
             Identity::Crash { message, .. } if message.contains(FAILED_CHILD) => {
                 CommandFailure::Message(before_report(output).unwrap_or(message))
             }
@@ -144,11 +144,16 @@ impl Identity {
 
     /// `status` is the name of the signal, or the exit code.
     pub fn of_end(status: &str, output: &[String]) -> Identity {
+        Identity::of_last_words(status, output, crash::fatal_error(output))
+    }
+
+    /// A script has no `fatal` line, because it may only have printed one of a server.
+    fn of_last_words(status: &str, output: &[String], fatal: Option<&str>) -> Identity {
         if let Some(report) = Report::fatal(output).filter(|report| report.may_end_with(status)) {
             return Identity::of_report(report);
         }
-        let message = match (crash::last_error(output, status), crash::fatal_error(output)) {
-            (Some(last), Some(fatal)) if last != fatal => after_line(&masked(last), &masked(fatal)),
+        let message = match (crash::last_error(output, status), fatal) {
+            (Some(last), Some(fatal)) if !crash::is_fatal(last) => after_line(&masked(last), &masked(fatal)),
             (last, _) => last.map(masked).unwrap_or_default(),
         };
         Identity::Crash { message, frames: Vec::new(), status: status.to_owned() }
@@ -277,9 +282,11 @@ fn before_report(output: &[String]) -> Option<String> {
     crash::spoken(&output[..report]).next_back().map(|line| masked(line))
 }
 
-/// Returns whether a stored text stands for this one. An earlier version may have masked fewer of its words.
+/// Returns whether a stored text stands for this one. An earlier version may have masked other words.
 fn says(stored: &str, text: &str) -> bool {
-    matches(stored, text) || !stored.contains('*') && masked(&stored.replace('#', "0")) == text
+    matches(stored, text)
+        || matches(stored, &without_statuses(text))
+        || !stored.contains('*') && masked(&stored.replace('#', "0")) == text
 }
 
 #[cfg(test)]

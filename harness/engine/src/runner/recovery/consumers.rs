@@ -1,54 +1,71 @@
 //! Checks that the consumers of a queue get items again. They have to end before the final reads, because they may hold items
 //! that they have fetched in advance, so the measure of recovery has new ones.
 //!
-//! A correct broker may give all items to one consumer. So a delivery to any of them is enough.
+//! A correct broker may give all items to one consumer. So they pass together, by taking the items that wait. One delivery is
+//! not enough, because it may come from a consumer's own buffer.
 
 use super::final_reads::keys;
 use crate::{
     generator::{Generator, Invocation, Next},
-    history::{Event, EventType, Operation, Outcome, ProcessId},
-    statistics::Rate,
-    verdict::{RecoveryFailure, Sample, Shortfall},
+    history::{Event, EventType, Operation, Outcome, Process, ProcessId},
+    lock,
+    store::HistoryWriter,
+    test::Ability,
+    verdict::{Retry, RetryOutcome, Sample},
+    workload::Workload,
 };
-use serde_json::json;
-use std::collections::{BTreeMap, BTreeSet};
+use serde_json::{Value, json};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::Range,
+    sync::{Arc, Mutex},
+};
 
 const TAKES: [&str; 2] = ["take", "dequeue"];
 const PUTS: [&str; 2] = ["submit", "enqueue"];
+/// So many deliveries from a queue are enough, however many items wait.
+const DELIVERIES_MAX: usize = 200;
 
-/// Asks the queues in which items wait, until one is delivered.
+/// Asks each queue until no item waits in it, or until one has delivered nothing for the time for recovery.
 pub(super) struct Takes {
-    requests: Vec<Invocation>,
-    count: usize,
-    has_item: bool,
+    workload: Arc<dyn Workload>,
+    function: String,
+    recovery_ns: u64,
+    /// The operations that have to follow deliveries.
+    acks: Vec<(Process, Invocation)>,
+    drain: Arc<Mutex<Drain>>,
 }
 
-impl Takes {
-    /// Returns `None` if there has been a delivery since the last fault, or none before it, or if no item is known to wait.
-    pub fn of(workload: &[Operation], last_heal: u64) -> Option<Takes> {
-        let last = workload.iter().rfind(|operation| is_delivery(operation))?;
-        let requests =
-            waiting_queues(workload).into_iter().map(|queue| Invocation::new(&*last.f, json!([queue, null])));
-        let requests = Vec::from_iter(requests);
-        if last.call_time >= last_heal || requests.is_empty() {
-            return None;
-        }
-        Some(Takes { requests, count: 0, has_item: false })
+/// The result of [`Takes`].
+#[derive(Default)]
+pub(super) struct Drain {
+    open: BTreeMap<String, Queue>,
+    /// A queue in which items still wait, with the time in which it has delivered none.
+    stalled: Option<(String, Range<u64>)>,
+    /// The deliveries that have removed an item for good.
+    pub removals: Vec<Event>,
+}
+
+#[derive(Default)]
+struct Queue {
+    /// The accepted items that no client has got.
+    waiting: BTreeSet<String>,
+    /// Each request with an unknown outcome may have taken one of them.
+    unknown: usize,
+    deliveries: usize,
+    /// The time of the first request since the last delivery, in ns.
+    asked_since: Option<u64>,
+}
+
+impl Queue {
+    fn has_items(&self) -> bool {
+        self.waiting.len() > self.unknown
     }
 }
 
-impl Generator for Takes {
-    fn next(&mut self, _now_ns: u64, _process: ProcessId) -> Next {
-        if self.has_item {
-            return Next::Done;
-        }
-        self.count += 1;
-        Next::Invoke(self.requests[self.count % self.requests.len()].clone())
-    }
-
-    fn complete(&mut self, completion: &Event) {
-        self.has_item |= completion.kind == EventType::Ok && !completion.value[1].is_null();
-    }
+/// A job may come with its receipt.
+fn item(delivery: &Value) -> String {
+    delivery.get(0).unwrap_or(delivery).to_string()
 }
 
 fn is_take(operation: &Operation) -> bool {
@@ -59,46 +76,106 @@ fn is_delivery(operation: &Operation) -> bool {
     is_take(operation) && operation.outcome == Outcome::Ok && !operation.output[1].is_null()
 }
 
-/// A request with an unknown outcome may have taken an item, and a job may be delivered several times.
-fn waiting_queues(workload: &[Operation]) -> BTreeSet<&str> {
-    let mut balances = BTreeMap::<&str, i64>::new();
-    let mut delivered = BTreeSet::new();
-    for operation in workload {
-        let Some(queue) = keys(&operation.input).pop() else { continue };
-        let item = &operation.output[1];
-        let is_new = is_delivery(operation) && delivered.insert(item.get(0).unwrap_or(item).to_string());
+fn of_queue<'a>(history: &'a [Operation], queue: &'a str) -> impl Iterator<Item = &'a Operation> + Clone {
+    history.iter().filter(move |operation| operation.input[0] == queue)
+}
+
+/// Returns `None` if the queue has never delivered, or has delivered an item from after the last fault.
+fn open_queue<'a>(operations: impl Iterator<Item = &'a Operation> + Clone, last_heal: u64) -> Option<Queue> {
+    let delivered = BTreeSet::from_iter(operations.clone().filter(|it| is_delivery(it)).map(|it| item(&it.output[1])));
+    let mut queue = Queue::default();
+    for operation in operations {
         if PUTS.contains(&&*operation.f) && operation.outcome == Outcome::Ok {
-            *balances.entry(queue).or_default() += 1;
-        } else if is_new || (is_take(operation) && operation.outcome == Outcome::Info) {
-            *balances.entry(queue).or_default() -= 1;
+            let item = item(&operation.input[1]);
+            if !delivered.contains(&item) {
+                queue.waiting.insert(item);
+            } else if operation.call_time >= last_heal {
+                return None;
+            }
+        } else if is_take(operation) && operation.outcome == Outcome::Info {
+            queue.unknown += 1;
         }
     }
-    balances.into_iter().filter(|(_, balance)| *balance > 0).map(|(queue, _)| queue).collect()
+    if queue.has_items() && !delivered.is_empty() { Some(queue) } else { None }
 }
 
-/// Returns a failure if the consumers of the workload got nothing while they asked, and the final reads then did.
-pub(super) fn judge(history: &[Operation], asked: std::ops::Range<u64>) -> Option<RecoveryFailure> {
-    let takes = Vec::from_iter(history.iter().filter(|operation| is_take(operation)));
-    let (earlier, later) = takes.split_at(takes.partition_point(|take| take.call_time < asked.start));
-    let (own, finals) = later.split_at(later.partition_point(|take| take.call_time < asked.end));
-    let working = &earlier[..=earlier.iter().rposition(|take| is_delivery(take))?];
-    let sample = Sample { before: without_item(working), late: without_item(own) };
-    let found = finals.iter().find(|take| is_delivery(take))?;
-    if sample.late.shown < sample.late.trials || !sample.is_surely_worse() {
-        return None;
+impl Takes {
+    /// Returns `None` if there is nothing to ask.
+    pub fn new(workload: Arc<dyn Workload>, history: &[Operation], last_heal: u64, recovery_ns: u64) -> Option<Takes> {
+        let function = history.iter().find(|operation| is_take(operation))?.f.to_string();
+        let mut drain = Drain::default();
+        for name in BTreeSet::from_iter(history.iter().flat_map(|operation| keys(&operation.input))) {
+            drain.open.extend(open_queue(of_queue(history, name), last_heal).map(|queue| (name.to_owned(), queue)));
+        }
+        if drain.open.is_empty() {
+            return None;
+        }
+        Some(Takes { workload, function, recovery_ns, acks: Vec::new(), drain: Arc::new(Mutex::new(drain)) })
     }
-    let sentence = format!(
-        "the consumers of the workload got nothing from {} requests in the time for recovery, but a new client did; if they \
-         only need longer, raise --recovery",
-        own.len()
-    );
-    Some(Shortfall::Worse.failure_of(&found.f, sentence))
+
+    pub fn drain(&self) -> Arc<Mutex<Drain>> {
+        Arc::clone(&self.drain)
+    }
 }
 
-fn without_item(takes: &[&Operation]) -> Rate {
-    let mut rate = Rate::default();
-    for take in takes {
-        rate.add(!is_delivery(take));
+impl Generator for Takes {
+    fn next(&mut self, now_ns: u64, process: ProcessId) -> Next {
+        if let Some(position) = self.acks.iter().position(|(worker, _)| *worker == Process::Client(process)) {
+            return Next::Invoke(self.acks.swap_remove(position).1);
+        }
+        let Drain { open, stalled, .. } = &mut *lock(&self.drain);
+        // One queue at a time gets all requests, because a low rate may be too little for several.
+        if let Some(mut entry) = open.first_entry() {
+            let since = *entry.get_mut().asked_since.get_or_insert(now_ns);
+            if now_ns - since <= self.recovery_ns {
+                return Next::Invoke(Invocation::new(&self.function, json!([entry.key(), null])));
+            }
+            *stalled = Some((entry.key().clone(), since..now_ns));
+            // Each further queue would cost that time again.
+            open.clear();
+        }
+        Next::Done
     }
-    rate
+
+    fn complete(&mut self, completion: &Event) {
+        let Some(name) = completion.value[0].as_str().filter(|_| completion.f == self.function) else { return };
+        let drain = &mut *lock(&self.drain);
+        let is_delivery = completion.kind == EventType::Ok && !completion.value[1].is_null();
+        if is_delivery {
+            drain.stalled.take_if(|(stalled, _)| stalled == name);
+            match self.workload.after_final(completion) {
+                Some(ack) => self.acks.push((completion.process, ack)),
+                None => drain.removals.push(completion.clone()),
+            }
+        }
+        let Some(queue) = drain.open.get_mut(name) else { return };
+        if is_delivery {
+            queue.waiting.remove(&item(&completion.value[1]));
+            queue.deliveries += 1;
+            queue.asked_since = None;
+        }
+        if !queue.has_items() || queue.deliveries >= DELIVERIES_MAX {
+            drain.open.remove(name);
+        }
+    }
+}
+
+impl Drain {
+    /// Returns a doubt if new clients have got items that the consumers have not. The checkers judge items that nobody gets.
+    pub fn doubt(&self, history: &HistoryWriter) -> Option<Retry> {
+        let (name, stall) = self.stalled.as_ref()?;
+        let history = &history.so_far();
+        let takes = Vec::from_iter(of_queue(history, name).filter(|operation| is_take(operation)));
+        let last = takes.iter().rposition(|take| is_delivery(take) && take.call_time >= stall.end)?;
+        let mut sample = Sample::default();
+        for take in &takes[..=last] {
+            let rate = if stall.contains(&take.call_time) { &mut sample.late } else { &mut sample.before };
+            rate.add(!is_delivery(take));
+        }
+        // A broker may also hold items back from consumers that have not acknowledged earlier ones.
+        let outcome = if sample.is_surely_worse() { RetryOutcome::Suspect } else { RetryOutcome::Undecided };
+        let error =
+            format!("{} requests got nothing from `{name}`, but then a new client got an item", sample.late.trials);
+        Some(Retry { time: Some(stall.end), ..Retry::new(Ability::Consumers, outcome, error) })
+    }
 }

@@ -34,9 +34,10 @@ use crate::{
             clients::told,
         },
     },
-    verdict::{Gap, GapKind, RecoveryFailure, RetryOutcome, Shortfall, Topic, Weight},
+    test::Ability,
+    verdict::{Gap, GapKind, RecoveryFailure, Retry, RetryOutcome, Shortfall, Topic, Weight},
 };
-use consumers::Takes;
+use consumers::{Drain, Takes};
 use measure::{
     Calm, Measure,
     health::{HealthLoad, ability},
@@ -46,7 +47,6 @@ use service::{NotServed, await_service};
 use std::{
     future::ready,
     mem,
-    ops::Range,
     pin::pin,
     sync::Arc,
     time::{Duration, Instant},
@@ -55,6 +55,8 @@ use tokio::{sync::watch, time::timeout};
 
 /// How long the cluster may refuse new clients before some of the workload's own make room.
 const ROOM_WAIT: Duration = Duration::from_millis(500);
+/// The requests a second of consumers in a test without a rate. Empty answers at full speed would fill the history.
+const DRAIN_RATE: f64 = 500.0;
 
 impl TestRun<'_> {
     pub(crate) async fn recover(
@@ -77,9 +79,10 @@ impl TestRun<'_> {
             return Ok(());
         }
         recovery.await_nodes(healing).await;
-        let asked = recovery.end_consumers(&mut next_process).await?;
+        let drain = recovery.end_consumers(&mut next_process).await?;
+        drain.removals.iter().for_each(|removal| generator.complete(removal));
         recovery.check_finally(&mut *generator, next_process).await?;
-        recovery.judge_consumers(asked);
+        recovery.judge_consumers(&drain);
         recovery.await_laggards().await;
         recovery.compare_replicas().await;
         recovery.audit().await?;
@@ -214,32 +217,40 @@ impl Recovery<'_> {
         self.failures.extend(missing);
     }
 
-    /// Ends the clients of a queue. Returns the time in which they have asked for an item before that, if they had to.
-    async fn end_consumers(&mut self, next_process: &mut ProcessId) -> Result<Option<Range<u64>>, RunError> {
-        let (run, clients, faults) = (self.run, self.clients, &self.progress.faults);
-        if run.workload.kind().data() != DataType::Queue {
-            return Ok(None);
+    /// Ends the clients of a queue, after they have taken the items that wait, if they have to show that they can.
+    async fn end_consumers(&mut self, next_process: &mut ProcessId) -> Result<Drain, RunError> {
+        let (test, clients, faults) = (self.run.test, self.clients, &self.progress.faults);
+        if self.run.workload.kind().data() != DataType::Queue {
+            return Ok(Drain::default());
         }
         let consumers = Vec::from_iter(mem::take(&mut self.kept).into_values());
-        let has_to_deliver = self.failures.is_empty() && run.are_undone(faults) && self.progress.early_stop.is_none();
-        let last_heal = faults.iter().filter_map(|fault| fault.healed).max();
-        let Some(last_heal) = last_heal.filter(|_| has_to_deliver && !consumers.is_empty()) else { return Ok(None) };
-        let Some(takes) = Takes::of(&clients.history.so_far(), last_heal) else { return Ok(None) };
-        let takes: Box<dyn Generator> = match run.test.limited_rate() {
-            Some(rate) => Box::new(Stagger::new(takes, rate, run.test.seed)),
-            None => Box::new(takes),
+        let last_heal = match faults.iter().filter_map(|fault| fault.healed).max() {
+            _ if !self.failures.is_empty() || !self.run.are_undone(faults) => None,
+            _ if self.progress.early_stop.is_some() || consumers.is_empty() => None,
+            _ if test.abilities_to_repeat.contains(&Ability::Consumers) => Some(u64::MAX),
+            last_heal => last_heal,
         };
-        let begun = clients.clock.now();
-        let end = begun + run.test.recovery_ms * 1_000_000;
-        let asked = clients.run_with(consumers, takes, &Activity::default(), end, &run.interrupt).await;
-        let (_, next) = asked.map_err(|error| run.history_error(error))?;
+        let (workload, recovery) = (Arc::clone(&clients.workload), test.recovery_ms * 1_000_000);
+        let takes = last_heal.and_then(|heal| Takes::new(workload, &clients.history.so_far(), heal, recovery));
+        let Some(takes) = takes else { return Ok(Drain::default()) };
+        let drain = takes.drain();
+        let takes = Box::new(Stagger::new(takes, test.limited_rate().unwrap_or(DRAIN_RATE), test.seed));
+        let asked = clients.run_with(consumers, takes, &Activity::default(), u64::MAX, &self.run.interrupt).await;
+        let (_, next) = asked.map_err(|error| self.run.history_error(error))?;
         *next_process = next.max(*next_process);
-        Ok(Some(begun..clients.clock.now()))
+        Ok(mem::take(&mut *lock(&drain)))
     }
 
-    fn judge_consumers(&mut self, asked: Option<Range<u64>>) {
-        if let Some(asked) = asked.filter(|_| !self.run.is_interrupted()) {
-            self.failures.extend(consumers::judge(&self.clients.history.so_far(), asked));
+    fn judge_consumers(&mut self, drain: &Drain) {
+        if !self.failures.is_empty() || self.run.is_interrupted() {
+            return;
+        }
+        match drain.doubt(&self.clients.history) {
+            Some(doubt) => self.progress.retries.push(doubt),
+            None if self.run.test.abilities_to_repeat.contains(&Ability::Consumers) => {
+                self.progress.retries.push(Retry::new(Ability::Consumers, RetryOutcome::Worked, ""));
+            }
+            None => {}
         }
     }
 
@@ -318,7 +329,7 @@ impl Recovery<'_> {
             }
         };
         if let Some(retries) = unless_interrupted(&run.interrupt, measured).await {
-            self.progress.retries = retries.map_err(|error| run.history_error(error))?;
+            self.progress.retries.extend(retries.map_err(|error| run.history_error(error))?);
         }
         Ok(())
     }

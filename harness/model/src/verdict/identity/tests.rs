@@ -51,6 +51,13 @@ fn the_fatal_line_before_a_usual_last_error_tells_two_ends_apart() {
 }
 
 #[test]
+fn each_status_of_http_is_another_bug_and_a_stored_entry_without_it_is_any_of_them() {
+    let with = |status: &str| ended("exit status: 22", &format!("(22) The requested URL returned error: {status}"));
+    assert!(with("404").covers(&with("404")) && !with("404").covers(&with("500")));
+    assert!(with("7").covers(&with("500")), "{}", with("7"));
+}
+
+#[test]
 fn lines_and_messages_are_known_by_their_masked_text() {
     let line = |text| of("logs", "Clean Logs", "", text);
     assert_eq!(line("Sat Dec 26 12:00:00 2026 ERROR no log\nnext"), line("Sun Jan  3 01:00:00 2027 ERROR no log"));

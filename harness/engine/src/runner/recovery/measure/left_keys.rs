@@ -29,7 +29,7 @@ struct Target {
     key: String,
 }
 
-/// The keys that have accepted a change, but not the last one.
+/// The keys whose last change has failed.
 #[derive(Clone)]
 pub(crate) struct LeftKeys(Arc<Mutex<VecDeque<Target>>>);
 
@@ -55,11 +55,8 @@ impl LeftKeys {
         let mut failures = BTreeMap::new();
         for operation in workload {
             for (target, _) in changes(&operation.f, &operation.input) {
-                if is_served(operation) {
-                    failures.insert(target, 0_usize);
-                } else if let Some(count) = failures.get_mut(&target) {
-                    *count += 1;
-                }
+                let count = failures.entry(target).or_insert(0_usize);
+                *count = if is_served(operation) { 0 } else { *count + 1 };
             }
             // A deleted row may be gone for good.
             for step in operation.input.as_array().into_iter().flatten().filter(|step| step[0] == "delete") {
