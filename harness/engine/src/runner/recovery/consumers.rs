@@ -4,11 +4,14 @@
 //! A correct broker may give all items to one consumer. So they pass together, by taking the items that wait. One delivery is
 //! not enough, because it may come from a consumer's own buffer.
 
-use super::final_reads::keys;
+use super::{Recovery, final_reads::keys};
 use crate::{
-    generator::{Generator, Invocation, Next},
+    client::DataType,
+    cluster::activity::Activity,
+    generator::{Generator, Invocation, Next, Stagger},
     history::{Event, EventType, Operation, Outcome, Process, ProcessId},
     lock,
+    runner::RunError,
     store::HistoryWriter,
     test::Ability,
     verdict::{Retry, RetryOutcome, Sample},
@@ -17,6 +20,7 @@ use crate::{
 use serde_json::{Value, json};
 use std::{
     collections::{BTreeMap, BTreeSet},
+    mem,
     ops::Range,
     sync::{Arc, Mutex},
 };
@@ -25,9 +29,50 @@ const TAKES: [&str; 2] = ["take", "dequeue"];
 const PUTS: [&str; 2] = ["submit", "enqueue"];
 /// So many deliveries from a queue are enough, however many items wait.
 const DELIVERIES_MAX: usize = 200;
+/// The requests a second of consumers in a test without a rate. Empty answers at full speed would fill the history.
+const DRAIN_RATE: f64 = 500.0;
+
+impl Recovery<'_> {
+    /// Ends the clients of a queue, after they have taken the items that wait, if they have to show that they can.
+    pub(super) async fn end_consumers(&mut self, next_process: &mut ProcessId) -> Result<Drain, RunError> {
+        let (test, clients, faults) = (self.run.test, self.clients, &self.progress.faults);
+        if self.run.workload.kind().data() != DataType::Queue {
+            return Ok(Drain::default());
+        }
+        let consumers = Vec::from_iter(mem::take(&mut self.kept).into_values());
+        let last_heal = match faults.iter().filter_map(|fault| fault.healed).max() {
+            _ if !self.failures.is_empty() || !self.run.are_undone(faults) => None,
+            _ if self.progress.early_stop.is_some() || consumers.is_empty() => None,
+            _ if test.abilities_to_repeat.contains(&Ability::Consumers) => Some(u64::MAX),
+            last_heal => last_heal,
+        };
+        let (workload, recovery) = (Arc::clone(&clients.workload), test.recovery_ms * 1_000_000);
+        let takes = last_heal.and_then(|heal| Takes::new(workload, &clients.history.so_far(), heal, recovery));
+        let Some(takes) = takes else { return Ok(Drain::default()) };
+        let drain = takes.drain();
+        let takes = Box::new(Stagger::new(takes, test.limited_rate().unwrap_or(DRAIN_RATE), test.seed));
+        let asked = clients.run_with(consumers, takes, &Activity::default(), u64::MAX, &self.run.interrupt).await;
+        let (_, next) = asked.map_err(|error| self.run.history_error(error))?;
+        *next_process = next.max(*next_process);
+        Ok(mem::take(&mut *lock(&drain)))
+    }
+
+    pub(super) fn judge_consumers(&mut self, drain: &Drain) {
+        if !self.failures.is_empty() || self.run.is_interrupted() {
+            return;
+        }
+        match drain.doubt(&self.clients.history) {
+            Some(doubt) => self.progress.retries.push(doubt),
+            None if self.run.test.abilities_to_repeat.contains(&Ability::Consumers) => {
+                self.progress.retries.push(Retry::new(Ability::Consumers, RetryOutcome::Worked, ""));
+            }
+            None => {}
+        }
+    }
+}
 
 /// Asks each queue until no item waits in it, or until one has delivered nothing for the time for recovery.
-pub(super) struct Takes {
+struct Takes {
     workload: Arc<dyn Workload>,
     function: String,
     recovery_ns: u64,
@@ -101,7 +146,7 @@ fn open_queue<'a>(operations: impl Iterator<Item = &'a Operation> + Clone, last_
 
 impl Takes {
     /// Returns `None` if there is nothing to ask.
-    pub fn new(workload: Arc<dyn Workload>, history: &[Operation], last_heal: u64, recovery_ns: u64) -> Option<Takes> {
+    fn new(workload: Arc<dyn Workload>, history: &[Operation], last_heal: u64, recovery_ns: u64) -> Option<Takes> {
         let function = history.iter().find(|operation| is_take(operation))?.f.to_string();
         let mut drain = Drain::default();
         for name in BTreeSet::from_iter(history.iter().flat_map(|operation| keys(&operation.input))) {
@@ -113,7 +158,7 @@ impl Takes {
         Some(Takes { workload, function, recovery_ns, acks: Vec::new(), drain: Arc::new(Mutex::new(drain)) })
     }
 
-    pub fn drain(&self) -> Arc<Mutex<Drain>> {
+    fn drain(&self) -> Arc<Mutex<Drain>> {
         Arc::clone(&self.drain)
     }
 }
@@ -162,7 +207,7 @@ impl Generator for Takes {
 
 impl Drain {
     /// Returns a doubt if new clients have got items that the consumers have not. The checkers judge items that nobody gets.
-    pub fn doubt(&self, history: &HistoryWriter) -> Option<Retry> {
+    fn doubt(&self, history: &HistoryWriter) -> Option<Retry> {
         let (name, stall) = self.stalled.as_ref()?;
         let history = &history.so_far();
         let takes = Vec::from_iter(of_queue(history, name).filter(|operation| is_take(operation)));

@@ -1,6 +1,13 @@
 //! The checker `health`: after the faults, the health check of each service has to succeed again.
 
-use super::{damage, restart_loop};
+use super::{
+    Recovery, damage,
+    measure::{
+        Measure,
+        health::{HealthLoad, ability},
+    },
+    restart_loop, unless_interrupted,
+};
 use crate::{
     checker::{CheckResult, Violation, Witness},
     cluster::{
@@ -9,18 +16,18 @@ use crate::{
     },
     future::join_all,
     mask::plain,
-    runner::{Clock, check::facts::Progress},
+    runner::{Clock, RunError, check::facts::Progress},
     span::Span,
     test::HEALTH,
-    verdict::{Gap, Identity, Judged, Origin, Shortfall, Topic},
+    verdict::{Gap, Identity, Judged, Origin, RetryOutcome, Shortfall, Topic},
     words::{plural, role_name},
 };
-use std::time::Duration;
+use std::{future::ready, time::Duration};
 
 const LINES_QUOTED: usize = 8;
 
 /// Returns those of these nodes that have to be healthy after the faults.
-pub(super) fn demanded(cluster: &Cluster, nodes: &[String]) -> Vec<String> {
+fn demanded(cluster: &Cluster, nodes: &[String]) -> Vec<String> {
     let is_demanded = |node: &&String| {
         let role = cluster.role_spec(node);
         let has_to = cluster.test().checks_only_health() || role.must_regain_health && role.can_repeat_check();
@@ -135,4 +142,30 @@ fn violation(unhealthy: &Unhealthy, cluster: &Cluster, clock: Clock) -> (Violati
 
 pub(super) fn last_line(error: &str) -> String {
     plain(error.trim_end_matches([':', ' ', '\n']).lines().next_back().unwrap_or_default())
+}
+
+impl Recovery<'_> {
+    /// A check may be rare, and so a node whose checks have all succeeded since the last fault needs no further one.
+    pub(super) async fn measure_health(&mut self) -> Result<(), RunError> {
+        let (run, cluster, clock) = (self.run, self.run.cluster, self.clients.clock);
+        let is_decided = self.progress.retries.iter().any(|retry| retry.outcome == RetryOutcome::Failed);
+        if !self.failures.is_empty() || is_decided || !run.are_undone(&self.progress.faults) || run.is_interrupted() {
+            return Ok(());
+        }
+        let asked = &run.test.abilities_to_repeat;
+        let mut nodes = demanded(cluster, &self.core.names);
+        nodes.retain(|node| cluster.role_spec(node).can_repeat_check());
+        let has_failed = join_all(nodes.iter().map(|node| cluster.has_failed_check_in_calm(node)));
+        let mut has_failed = unless_interrupted(&run.interrupt, has_failed).await.unwrap_or_default().into_iter();
+        nodes.retain(|node| has_failed.next() == Some(true) || asked.contains(&ability(cluster, node)));
+        let Some(limit) = nodes.iter().map(|node| cluster.health_limit_of(node)).max() else { return Ok(()) };
+        // Beside a workload, the checks begin only after it.
+        let idle = if run.test.checks_only_health() { clock.now() } else { 0 };
+        let calm = &self.calm(idle, limit);
+        let measure = Measure { load: &HealthLoad { cluster, nodes, clock, calm }, calm, clock, asked };
+        if let Some(retries) = unless_interrupted(&run.interrupt, measure.take(ready(Vec::new()))).await {
+            self.progress.retries.extend(retries.map_err(|error| run.history_error(error))?);
+        }
+        Ok(())
+    }
 }

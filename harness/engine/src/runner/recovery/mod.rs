@@ -20,10 +20,8 @@ use super::{
 };
 use crate::{
     checker::{Aftermath, CheckResult, Rounds},
-    client::DataType,
-    cluster::activity::{Activity, Kept},
-    future::join_all,
-    generator::{Generator, Stagger},
+    cluster::activity::Kept,
+    generator::Generator,
     history::{Fault, Outcome, ProcessId},
     lock,
     runner::{
@@ -34,18 +32,12 @@ use crate::{
             clients::told,
         },
     },
-    test::Ability,
-    verdict::{Gap, GapKind, RecoveryFailure, Retry, RetryOutcome, Shortfall, Topic, Weight},
+    verdict::{Gap, GapKind, RecoveryFailure, RetryOutcome, Shortfall, Topic, Weight},
 };
-use consumers::{Drain, Takes};
-use measure::{
-    Calm, Measure,
-    health::{HealthLoad, ability},
-};
+use measure::{Calm, Measure};
 use requests::is_open_change;
 use service::{NotServed, await_service};
 use std::{
-    future::ready,
     mem,
     pin::pin,
     sync::Arc,
@@ -55,8 +47,6 @@ use tokio::{sync::watch, time::timeout};
 
 /// How long the cluster may refuse new clients before some of the workload's own make room.
 const ROOM_WAIT: Duration = Duration::from_millis(500);
-/// The requests a second of consumers in a test without a rate. Empty answers at full speed would fill the history.
-const DRAIN_RATE: f64 = 500.0;
 
 impl TestRun<'_> {
     pub(crate) async fn recover(
@@ -217,43 +207,6 @@ impl Recovery<'_> {
         self.failures.extend(missing);
     }
 
-    /// Ends the clients of a queue, after they have taken the items that wait, if they have to show that they can.
-    async fn end_consumers(&mut self, next_process: &mut ProcessId) -> Result<Drain, RunError> {
-        let (test, clients, faults) = (self.run.test, self.clients, &self.progress.faults);
-        if self.run.workload.kind().data() != DataType::Queue {
-            return Ok(Drain::default());
-        }
-        let consumers = Vec::from_iter(mem::take(&mut self.kept).into_values());
-        let last_heal = match faults.iter().filter_map(|fault| fault.healed).max() {
-            _ if !self.failures.is_empty() || !self.run.are_undone(faults) => None,
-            _ if self.progress.early_stop.is_some() || consumers.is_empty() => None,
-            _ if test.abilities_to_repeat.contains(&Ability::Consumers) => Some(u64::MAX),
-            last_heal => last_heal,
-        };
-        let (workload, recovery) = (Arc::clone(&clients.workload), test.recovery_ms * 1_000_000);
-        let takes = last_heal.and_then(|heal| Takes::new(workload, &clients.history.so_far(), heal, recovery));
-        let Some(takes) = takes else { return Ok(Drain::default()) };
-        let drain = takes.drain();
-        let takes = Box::new(Stagger::new(takes, test.limited_rate().unwrap_or(DRAIN_RATE), test.seed));
-        let asked = clients.run_with(consumers, takes, &Activity::default(), u64::MAX, &self.run.interrupt).await;
-        let (_, next) = asked.map_err(|error| self.run.history_error(error))?;
-        *next_process = next.max(*next_process);
-        Ok(mem::take(&mut *lock(&drain)))
-    }
-
-    fn judge_consumers(&mut self, drain: &Drain) {
-        if !self.failures.is_empty() || self.run.is_interrupted() {
-            return;
-        }
-        match drain.doubt(&self.clients.history) {
-            Some(doubt) => self.progress.retries.push(doubt),
-            None if self.run.test.abilities_to_repeat.contains(&Ability::Consumers) => {
-                self.progress.retries.push(Retry::new(Ability::Consumers, RetryOutcome::Worked, ""));
-            }
-            None => {}
-        }
-    }
-
     /// Runs the final reads, or the commands that check.
     async fn check_finally(&mut self, generator: &mut dyn Generator, next_process: ProcessId) -> Result<(), RunError> {
         let answers = self.served.as_ref().err().is_none_or(|error| error.outcome == Some(Outcome::Ok));
@@ -340,30 +293,6 @@ impl Recovery<'_> {
         // A control run takes the place of one whose last fault is healed at the end.
         let middle = if self.run.test.abilities_to_repeat.is_empty() { end / 2 } else { end };
         Calm::new(&self.progress.faults, middle, idle..self.clients.clock.now(), recovery.as_nanos() as u64)
-    }
-
-    /// A check may be rare, and so a node whose checks have all succeeded since the last fault needs no further one.
-    async fn measure_health(&mut self) -> Result<(), RunError> {
-        let (run, cluster, clock) = (self.run, self.run.cluster, self.clients.clock);
-        let is_decided = self.progress.retries.iter().any(|retry| retry.outcome == RetryOutcome::Failed);
-        if !self.failures.is_empty() || is_decided || !run.are_undone(&self.progress.faults) || run.is_interrupted() {
-            return Ok(());
-        }
-        let asked = &run.test.abilities_to_repeat;
-        let mut nodes = health::demanded(cluster, &self.core.names);
-        nodes.retain(|node| cluster.role_spec(node).can_repeat_check());
-        let has_failed = join_all(nodes.iter().map(|node| cluster.has_failed_check_in_calm(node)));
-        let mut has_failed = unless_interrupted(&run.interrupt, has_failed).await.unwrap_or_default().into_iter();
-        nodes.retain(|node| has_failed.next() == Some(true) || asked.contains(&ability(cluster, node)));
-        let Some(limit) = nodes.iter().map(|node| cluster.health_limit_of(node)).max() else { return Ok(()) };
-        // Beside a workload, the checks begin only after it.
-        let idle = if run.test.checks_only_health() { clock.now() } else { 0 };
-        let calm = &self.calm(idle, limit);
-        let measure = Measure { load: &HealthLoad { cluster, nodes, clock, calm }, calm, clock, asked };
-        if let Some(retries) = unless_interrupted(&run.interrupt, measure.take(ready(Vec::new()))).await {
-            self.progress.retries.extend(retries.map_err(|error| run.history_error(error))?);
-        }
-        Ok(())
     }
 
     async fn watch_supervised(&mut self) {
