@@ -198,6 +198,31 @@ serve(through_n1(lambda it: error(11, 'busy') if it['type'] == 'add' and {condit
 
 #[test]
 #[ignore = "needs a sandbox and Python"]
+fn a_store_that_has_more_conflicts_because_it_is_slower_gets_a_note() {
+    let server = "store, last = on_disk(), {}
+if is_restarted():
+    open('/tmp/slow', 'w').close()
+def keep(it):
+    if it['type'] == 'add' and last.get(it['key'], 0) > it['begun']:
+        return error(30, 'conflict')
+    if it['type'] == 'add':
+        last[it['key']] = time.time()
+    return store(it)
+serve(through_n1(keep))";
+    let slow_client = "request['begun'] = time.time()
+        time.sleep(0.05 * os.path.exists('/tmp/slow'))
+        body.update(ask(request))";
+    let store = SmallSystem::new(server).replace("client.py", "import sys", "import os, sys, time").replace(
+        "client.py",
+        "body.update(ask(request))",
+        slow_client,
+    );
+    let said = simulate((store, "--workload set --rate 80 --concurrency 6"), 1, 0);
+    assert!(said.contains("its failures may be conflicts"), "{said}");
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
 fn a_consumer_has_to_get_items_again() {
     let broker = |is_deaf: &str| {
         let server = "queues = {}

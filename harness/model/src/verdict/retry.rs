@@ -36,6 +36,8 @@ pub enum RetryOutcome {
     NotRepeatable,
     /// It has failed more often than in a control run, but chance may explain that.
     Undecided,
+    /// It has failed more often than before, but only beside changes of the same keys.
+    Contended,
     /// A fault was not undone, so nothing is demanded.
     NotHealed,
     /// The workload has not come to it again, or too seldom.
@@ -72,6 +74,7 @@ impl Retry {
             RetryOutcome::Suspect => (Weight::ProvesNothing, "no control run has shown whether it has to"),
             RetryOutcome::NotRepeatable => (Weight::Remark, "it cannot be repeated without faults either"),
             RetryOutcome::Undecided => (Weight::Remark, "its tries are too few to rule out chance"),
+            RetryOutcome::Contended => (Weight::Remark, "its failures may be conflicts between clients; lower --rate"),
             RetryOutcome::NotHealed => (Weight::Remark, "a fault was not undone"),
             RetryOutcome::NotTried => (Weight::Remark, "it was tried too seldom"),
             RetryOutcome::NeverWorked => (Weight::Remark, "it did not work earlier either"),

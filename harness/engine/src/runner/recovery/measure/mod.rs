@@ -5,6 +5,7 @@
 //! not begin if the end of the workload has decided them.
 
 mod calm;
+mod conflicts;
 pub(crate) mod health;
 pub(crate) mod left_keys;
 pub(crate) mod operations;

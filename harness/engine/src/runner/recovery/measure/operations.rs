@@ -2,6 +2,7 @@
 
 use super::{
     Calm,
+    conflicts::Changes,
     series::{Answer, Failure, Series, Try, failures},
 };
 use crate::{
@@ -65,8 +66,9 @@ impl Kinds {
     ) -> Kinds {
         let mut all = Kinds { kinds: BTreeMap::new(), conditional, due };
         let (first_fault, last_heal) = (calm.first_fault(), calm.last_heal());
+        let changes = Changes::of(&workload[workload.partition_point(|operation| operation.call_time < last_heal)..]);
         for operation in workload.iter().filter(|operation| operation.end_time.is_some()) {
-            let attempt = all.try_of(operation, calm);
+            let attempt = all.try_of(operation, &changes, calm);
             let (kind, node) = (all.kinds.entry(kind_of(operation)).or_default(), node_of(operation));
             *kind.counts.entry(node.clone()).or_default() += 1;
             kind.has_succeeded |= operation.outcome == Outcome::Ok;
@@ -89,7 +91,7 @@ impl Kinds {
         all
     }
 
-    fn try_of(&self, operation: &Operation, calm: &Calm) -> Try {
+    fn try_of(&self, operation: &Operation, changes: &Changes<'_>, calm: &Calm) -> Try {
         let (begun, ended) = (operation.call_time, operation.last_time());
         let error = operation.error.as_deref().unwrap_or_default();
         let answer = if operation.end_time.is_none() {
@@ -98,6 +100,7 @@ impl Kinds {
             let failure = match error {
                 TIMEOUT if ended - begun < calm.recovery => Failure::Impatience,
                 TIMEOUT => Failure::Silence,
+                _ if changes.may_explain(operation) => Failure::Conflict,
                 _ => Failure::Error,
             };
             Answer::Failure(failure, error.into())
@@ -112,10 +115,10 @@ impl Kinds {
     /// Returns the series, given the operations after the final reads. An open one has the node at which it probably waits.
     pub fn series(&self, later: &[Operation], calm: &Calm) -> Vec<Series> {
         let mut tries = BTreeMap::from_iter(self.kinds.iter().map(|(kind, workload)| (kind, workload.tail.clone())));
-        let mut due = self.due;
+        let (mut due, changes) = (self.due, Changes::of(later));
         for operation in later {
             let Some(by_node) = tries.get_mut(&kind_of(operation)) else { continue };
-            let mut attempt = self.try_of(operation, calm);
+            let mut attempt = self.try_of(operation, &changes, calm);
             if due == Some(&*operation.f) {
                 match attempt.answer {
                     Answer::Success => due = None,

@@ -27,7 +27,9 @@ const REFUSALS_MIN: usize = 50;
 /// A sample ends with so many tries, or with the second number if they have all failed.
 const SAMPLE: u32 = 200;
 const SAMPLE_OF_FAILURES: u32 = 20;
-/// It also ends after this many times the time for recovery.
+/// The other party of a conflict may fail, too, so not each one is recognised.
+const CONFLICT_SHARE: f64 = 0.9;
+/// A sample also ends after this many times the time for recovery.
 const OVERTIME: u64 = 4;
 
 /// The outcome of a kind so far.
@@ -138,6 +140,13 @@ impl<'a> Judge<'a> {
         Sample { before: self.series.before, late: failures(certain) }
     }
 
+    /// Returns whether nearly all late failures may be conflicts. Those of a broken service also come at other times.
+    fn has_only_conflicts(&self) -> bool {
+        let late = self.after_faults().iter().filter(|attempt| self.is_late(attempt));
+        let conflicts = late.filter(|attempt| attempt.failure() == Some(Failure::Conflict)).count();
+        conflicts as f64 >= CONFLICT_SHARE * f64::from(self.counts().late.shown)
+    }
+
     fn sample(&self) -> Standing {
         let (tries, sample) = (self.after_faults(), self.counts());
         let has_only_failures = sample.late.shown == sample.late.trials;
@@ -148,6 +157,8 @@ impl<'a> Judge<'a> {
             RetryOutcome::NotTried
         } else if sample.is_tolerable() {
             RetryOutcome::Worked
+        } else if !has_only_failures && self.has_only_conflicts() {
+            RetryOutcome::Contended
         } else if has_only_failures && sample.is_surely_worse() && self.series.left_key.is_none() {
             RetryOutcome::Failed
         } else {

@@ -42,6 +42,8 @@ pub(crate) enum Answer {
 pub(crate) enum Failure {
     /// A correct system may have it now and then, even without faults.
     Error,
+    /// The same, while another client has changed one of its keys.
+    Conflict,
     /// A client has given up sooner than the time for recovery, so the system may only be slow.
     Impatience,
     /// A client has waited for all of that time.
