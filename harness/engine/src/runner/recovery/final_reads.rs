@@ -26,6 +26,8 @@ const TIMEOUT_GROWTH: u32 = 4;
 /// The pause after a failure grows by this much with each one in a row, up to [`PAUSE_MAX`].
 const PAUSE_STEP: Duration = Duration::from_millis(20);
 const PAUSE_MAX: Duration = Duration::from_millis(300);
+/// The reads of this time may come at once, as the starts of scripts may. Most runs then wait for none.
+const BURST: Duration = Duration::from_millis(500);
 
 /// A node that is asked, or the whole cluster.
 #[derive(Clone, Debug)]
@@ -64,7 +66,7 @@ impl Sessions {
         let (mut next, now) = (lock(&self.next_start), Instant::now());
         let start = now.max(*next);
         *next = start + self.gap;
-        start - now
+        (start - now).saturating_sub(BURST)
     }
 }
 
