@@ -206,7 +206,8 @@ impl Generator for Takes {
 }
 
 impl Drain {
-    /// Returns a doubt if new clients have got items that the consumers have not. The checkers judge items that nobody gets.
+    /// Returns a failed retry if a queue gave the workload's consumers nothing, and then gave an item to a final read.
+    /// If the final reads got nothing either, the workload's checker decides whether the items are lost.
     fn doubt(&self, history: &HistoryWriter) -> Option<Retry> {
         let (name, stall) = self.stalled.as_ref()?;
         let history = &history.so_far();
