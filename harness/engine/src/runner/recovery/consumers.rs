@@ -206,7 +206,7 @@ impl Generator for Takes {
 }
 
 impl Drain {
-    /// Returns a failed retry if a queue gave the workload's consumers nothing, and then gave an item to a final read.
+    /// Returns an undecided result if a queue gave the workload's consumers nothing, and then gave a final read an item.
     /// If the final reads got nothing either, the workload's checker decides whether the items are lost.
     fn doubt(&self, history: &HistoryWriter) -> Option<Retry> {
         let (name, stall) = self.stalled.as_ref()?;
