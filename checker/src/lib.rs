@@ -215,6 +215,8 @@ pub struct Backlog {
     pub progress: u64,
     /// The limit that is missed if their time ends now.
     pub failure: Option<String>,
+    /// The requests that may still get items which count as lost by now.
+    pub overdue: Vec<history::Invocation>,
 }
 
 /// How often a run reads its data after the faults.

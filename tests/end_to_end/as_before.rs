@@ -253,6 +253,32 @@ serve(through_n1(keep))";
 }
 
 #[test]
+#[ignore = "needs a sandbox and Python"]
+fn an_item_that_comes_late_is_not_lost() {
+    let broker = |delay_s: u32| {
+        let server = format!(
+            "import time
+queues = {{}}
+def keep(it):
+    queue = queues.setdefault(it['key'], [])
+    if it['type'] == 'enqueue':
+        queue.append((time.time() + ({delay_s} if it['value'] == 2 else 0), it['value']))
+        return {{}}
+    due = [item for item in queue if item[0] <= time.time()][:1]
+    queue[:] = [item for item in queue if item not in due]
+    return {{'value': due[0][1] if due else None}}
+serve(through_n1(keep))"
+        );
+        SmallSystem::new(&server).replace("system.toml", r#""read", "write", "cas", "add""#, r#""enqueue", "dequeue""#)
+    };
+    let options =
+        "--workload queue --consistency at-least-once --nemesis none --time-limit 1s --recovery 10s --rate 50";
+    let said = broker(35).simulate(options, 3);
+    assert!(said.contains("only after the time for recovery; raise --recovery"), "{said}");
+    broker(1000).simulate(options, 1);
+}
+
+#[test]
 #[ignore = "needs a sandbox"]
 fn a_health_check_has_to_succeed_as_often_as_without_faults() {
     let service = |is_healthy: &str| {

@@ -139,6 +139,10 @@ impl<'a> Queue<'a> {
         Drain::of(self.jobs.iter().map(|job| job.takes.as_slice()), ending)
     }
 
+    fn take(&self) -> Invocation {
+        Invocation::new("take", json!([self.operations[0].input[0], null]))
+    }
+
     fn invented(&self) -> Option<Violation> {
         let (take, because) = (self.stray?, "every submit of that job failed or began later");
         Some(impossible_value(take, (&self.name, "queue", "[]"), job_of(&take.output[1]), because))
@@ -208,7 +212,7 @@ impl Checker for Jobs {
         let queues = Jobs::queues(record).unwrap_or_default();
         let progress = self.last_progress(&queues, ending);
         for queue in queues {
-            let take = Invocation::new("take", json!([queue.operations[0].input[0], null]));
+            let take = queue.take();
             if self.loss(&queue, record, ending, progress).is_some() {
                 let empties = queue.operations.iter().filter(|it| is_empty(it) && ending.is_final(it));
                 let count = queue.drain(ending).confirmations(empties.map(|empty| empty.call_time));
@@ -231,7 +235,9 @@ impl Checker for Jobs {
         let queues = Jobs::queues(record).unwrap_or_default();
         let progress = self.last_progress(&queues, ending);
         let open = queues.iter().find(|queue| self.is_open(queue, record, ending, progress));
+        let with_loss = queues.iter().filter(|queue| self.loss(queue, record, ending, progress).is_some());
         Backlog {
+            overdue: with_loss.map(Queue::take).collect(),
             progress: queues.iter().map(|queue| queue.drain(ending).progress).sum(),
             failure: open.map(|queue| queue.drain(ending).failure(&queue.name, queue.due().count())),
         }

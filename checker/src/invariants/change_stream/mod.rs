@@ -139,7 +139,10 @@ impl Checker for ChangeStream {
 
     fn backlog(&self, record: &Record) -> Backlog {
         let Ok(stream) = Stream::read(&record.operations) else { return Backlog::default() };
-        Backlog { progress: self.judge(&stream, record).map_or(0, |judgement| judgement.delivered), failure: None }
+        Backlog {
+            progress: self.judge(&stream, record).map_or(0, |judgement| judgement.delivered),
+            ..Backlog::default()
+        }
     }
 
     fn remarks(&self, record: &Record) -> Vec<Remark> {

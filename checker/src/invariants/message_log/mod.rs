@@ -104,7 +104,7 @@ impl Checker for MessageLog {
     }
 
     fn backlog(&self, record: &Record) -> Backlog {
-        Backlog { progress: self.judge(record).unwrap_or_default().polled, failure: None }
+        Backlog { progress: self.judge(record).unwrap_or_default().polled, ..Backlog::default() }
     }
 
     fn remarks(&self, record: &Record) -> Vec<Remark> {

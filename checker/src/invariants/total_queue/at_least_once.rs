@@ -192,7 +192,9 @@ impl Checker for AtLeastOnce {
         let queues = queues(&record.operations).unwrap_or_default();
         let progress = self.last_progress(&queues, ending);
         let open = queues.iter().find(|(_, queue)| queue.is_open(ending, progress));
+        let with_loss = queues.iter().filter(|(_, queue)| matches!(queue.fate(ending, progress), Fate::Lost(_)));
         Backlog {
+            overdue: with_loss.map(|(key, _)| Invocation::new("dequeue", json!([key, null]))).collect(),
             progress: queues.values().map(|queue| queue.drain(ending).progress).sum(),
             failure: open.map(|(key, queue)| queue.drain(ending).failure(key, queue.missing().len())),
         }

@@ -29,6 +29,7 @@ use tokio::{sync::watch, task::spawn_blocking, time::timeout};
 const STEADY: Duration = Duration::from_secs(5);
 /// The number of keys that a sentence lists.
 const KEYS_MAX: usize = 3;
+const LATE_ITEMS: &str = "a queue delivered its last items only after the time for recovery; raise --recovery";
 
 /// The nodes and keys that the final reads could not read.
 #[derive(Debug, Default)]
@@ -153,15 +154,25 @@ pub(crate) async fn read_finally(
         }
         first = round.next_process();
         let (further, backlogs) = further_reads(clients, workload_end).await?;
-        let Some(pause) = pacing.next_pause(backlogs.iter().map(|backlog| backlog.progress).sum()) else {
+        let overdue = Vec::from_iter(backlogs.iter().flat_map(|backlog| backlog.overdue.iter().cloned()));
+        let pause = if further.is_empty() && !overdue.is_empty() {
+            reads = overdue;
+            pacing.next_pause_for_overdue()
+        } else {
+            reads = further;
+            pacing.next_pause(backlogs.iter().map(|backlog| backlog.progress).sum())
+        };
+        if reads.is_empty() && pacing.has_met_overdue() {
+            shortfalls.failures.push(Shortfall::Backlog.failure(LATE_ITEMS.to_owned()));
+        }
+        let Some(pause) = pause else {
             let sentences = backlogs.into_iter().filter_map(|backlog| backlog.failure);
             shortfalls.failures.extend(sentences.map(|sentence| Shortfall::Backlog.failure(sentence)));
             break;
         };
-        if further.is_empty() || timeout(pause, told(stop)).await.is_ok() {
+        if reads.is_empty() || timeout(pause, told(stop)).await.is_ok() {
             break;
         }
-        reads = further;
     }
     Ok(shortfalls)
 }
@@ -258,7 +269,7 @@ async fn leave_out_replicas(cluster: &Cluster, clients: &Clients, readers: &mut 
 }
 
 /// Returns a phrase such as `k1, k2, k3 and 5 other keys`.
-fn listed(keys: &BTreeSet<&str>) -> String {
+pub(super) fn listed(keys: &BTreeSet<&str>) -> String {
     let first: Vec<&str> =
         keys.iter().map(|key| if key.is_empty() { "the data" } else { key }).take(KEYS_MAX).collect();
     match keys.len() - first.len() {

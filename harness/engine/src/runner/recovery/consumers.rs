@@ -4,7 +4,7 @@
 //! A correct broker may give all items to one consumer. So they pass together, by taking the items that wait. One delivery is
 //! not enough, because it may come from a consumer's own buffer.
 
-use super::{Recovery, final_reads::keys};
+use super::{Recovery, comeback::listed, final_reads::keys};
 use crate::{
     client::DataType,
     cluster::activity::Activity,
@@ -14,7 +14,7 @@ use crate::{
     runner::RunError,
     store::HistoryWriter,
     test::Ability,
-    verdict::{Retry, RetryOutcome, Sample},
+    verdict::{Gap, GapKind, Retry, RetryOutcome, Sample},
     workload::Workload,
 };
 use serde_json::{Value, json};
@@ -42,7 +42,7 @@ impl Recovery<'_> {
         let consumers = Vec::from_iter(mem::take(&mut self.kept).into_values());
         let last_heal = match faults.iter().filter_map(|fault| fault.healed).max() {
             _ if !self.failures.is_empty() || !self.run.are_undone(faults) => None,
-            _ if self.progress.early_stop.is_some() || consumers.is_empty() => None,
+            _ if self.progress.early_stop.is_some() => None,
             _ if test.abilities_to_repeat.contains(&Ability::Consumers) => Some(u64::MAX),
             last_heal => last_heal,
         };
@@ -50,6 +50,10 @@ impl Recovery<'_> {
         let takes = last_heal.and_then(|heal| Takes::new(workload, &clients.history.so_far(), heal, recovery));
         let Some(takes) = takes else { return Ok(Drain::default()) };
         let drain = takes.drain();
+        // They may have made room for new clients.
+        if consumers.is_empty() {
+            return Ok(mem::take(&mut *lock(&drain)));
+        }
         let takes = Box::new(Stagger::new(takes, test.limited_rate().unwrap_or(DRAIN_RATE), test.seed));
         let asked = clients.run_with(consumers, takes, &Activity::default(), u64::MAX, &self.run.interrupt).await;
         let (_, next) = asked.map_err(|error| self.run.history_error(error))?;
@@ -63,6 +67,12 @@ impl Recovery<'_> {
         }
         match drain.doubt(&self.clients.history) {
             Some(doubt) => self.progress.retries.push(doubt),
+            None if !drain.open.is_empty() => {
+                let queues = listed(&drain.open.keys().map(String::as_str).collect());
+                let sentence =
+                    format!("the consumers of the workload were not asked for items of {queues} after the faults");
+                self.progress.gaps.push(Gap::remark(GapKind::Operations, sentence, false));
+            }
             None if self.run.test.abilities_to_repeat.contains(&Ability::Consumers) => {
                 self.progress.retries.push(Retry::new(Ability::Consumers, RetryOutcome::Worked, ""));
             }
@@ -125,7 +135,7 @@ fn of_queue<'a>(history: &'a [Operation], queue: &'a str) -> impl Iterator<Item 
     history.iter().filter(move |operation| operation.input[0] == queue)
 }
 
-/// Returns `None` if the queue has never delivered, or has delivered an item from after the last fault.
+/// Returns `None` if the queue has no waiting items, or has delivered an item from after the last fault.
 fn open_queue<'a>(operations: impl Iterator<Item = &'a Operation> + Clone, last_heal: u64) -> Option<Queue> {
     let delivered = BTreeSet::from_iter(operations.clone().filter(|it| is_delivery(it)).map(|it| item(&it.output[1])));
     let mut queue = Queue::default();
@@ -141,7 +151,7 @@ fn open_queue<'a>(operations: impl Iterator<Item = &'a Operation> + Clone, last_
             queue.unknown += 1;
         }
     }
-    if queue.has_items() && !delivered.is_empty() { Some(queue) } else { None }
+    queue.has_items().then_some(queue)
 }
 
 impl Takes {
@@ -170,14 +180,13 @@ impl Generator for Takes {
         }
         let Drain { open, stalled, .. } = &mut *lock(&self.drain);
         // One queue at a time gets all requests, because a low rate may be too little for several.
-        if let Some(mut entry) = open.first_entry() {
+        // After a stall, the others stay open, because each would cost the time for recovery again.
+        if let Some(mut entry) = open.first_entry().filter(|_| stalled.is_none()) {
             let since = *entry.get_mut().asked_since.get_or_insert(now_ns);
             if now_ns - since <= self.recovery_ns {
                 return Next::Invoke(Invocation::new(&self.function, json!([entry.key(), null])));
             }
-            *stalled = Some((entry.key().clone(), since..now_ns));
-            // Each further queue would cost that time again.
-            open.clear();
+            *stalled = Some((entry.remove_entry().0, since..now_ns));
         }
         Next::Done
     }
