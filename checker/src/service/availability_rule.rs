@@ -20,6 +20,8 @@ use std::{collections::BTreeSet, time::Duration};
 pub const NAME: &str = "availability";
 /// A system that fails some of its requests at all times has an outage by chance with at most this probability.
 const CHANCE_MAX: f64 = 1e-6;
+/// The number of operations as which an expected share of failures counts.
+const EXPECTATION_WEIGHT: f64 = 20.0;
 
 /// The rule that a healthy majority serves clients. A violation concerns liveness: the system was still safe.
 #[derive(Clone, Copy, Debug, Default)]
@@ -61,30 +63,60 @@ fn outage(record: &Record, gap: (u64, u64), stretch: Stretch, limit: u64) -> Opt
 }
 
 /// Returns the probability of so many failures in a row somewhere in the run, at the rates of the times in which the system has
-/// worked without faults. The first attempt of a client that was served before `since` may have met a broken connection.
+/// worked without faults. If those are short, the times in which it has worked under faults count, too. The first attempt of a
+/// client that was served before `since` may have met a broken connection.
 fn chance(record: &Record, vain: &[&Operation], since: u64, limit: u64) -> f64 {
     let served = served_times(record);
-    let long_gaps = gaps(&served, 0, record.end_of_workload()).filter(|(from, to)| to - from > limit);
+    let long_gaps = Vec::from_iter(gaps(&served, 0, record.end_of_workload()).filter(|(from, to)| to - from > limit));
     let fail_overs = record.faults.iter().filter_map(Fault::period).map(|(from, to)| (from, to.saturating_add(limit)));
-    let unusual = Vec::from_iter(long_gaps.chain(fail_overs));
-    let (mut usual, mut refused, mut unknown) = (0_u32, 0_u32, 0_u32);
+    let fail_overs = Vec::from_iter(fail_overs);
+    let away_from = |periods: &[(u64, u64)], operation: &Operation| {
+        periods.iter().all(|(from, to)| operation.last_time() <= *from || operation.call_time >= *to)
+    };
+    let (mut in_service, mut usual) = (Failures::default(), Failures::default());
     let mut connected = BTreeSet::new();
     for operation in record.operations.iter().filter(|operation| operation.call_time <= record.end_of_workload()) {
         if is_served(operation) && operation.call_time <= since {
             connected.insert(operation.process);
         }
-        if unusual.iter().all(|(from, to)| operation.last_time() <= *from || operation.call_time >= *to) {
-            usual += 1;
-            refused += u32::from(operation.outcome == Outcome::Fail && !is_served(operation));
-            unknown += u32::from(operation.outcome == Outcome::Info);
+        if away_from(&long_gaps, operation) {
+            in_service.add(operation);
+            if away_from(&fail_overs, operation) {
+                usual.add(operation);
+            }
         }
     }
     let mut chance = record.operations.len() as f64;
     for operation in vain.iter().filter(|operation| !connected.remove(&operation.process)) {
-        let alike = if operation.outcome == Outcome::Fail { refused } else { unknown };
-        chance *= f64::from(alike) / f64::from(usual.max(1));
+        chance *= usual.share_near(in_service.share(operation.outcome), operation.outcome);
     }
     chance
+}
+
+#[derive(Default)]
+struct Failures {
+    operations: u32,
+    refused: u32,
+    unknown: u32,
+}
+
+impl Failures {
+    fn add(&mut self, operation: &Operation) {
+        self.operations += 1;
+        self.refused += u32::from(operation.outcome == Outcome::Fail && !is_served(operation));
+        self.unknown += u32::from(operation.outcome == Outcome::Info);
+    }
+
+    fn share(&self, outcome: Outcome) -> f64 {
+        let alike = if outcome == Outcome::Fail { self.refused } else { self.unknown };
+        f64::from(alike) / f64::from(self.operations.max(1))
+    }
+
+    /// The fewer the operations, the nearer the result is to `expected`.
+    fn share_near(&self, expected: f64, outcome: Outcome) -> f64 {
+        let count = f64::from(self.operations);
+        (count * self.share(outcome) + EXPECTATION_WEIGHT * expected) / (count + EXPECTATION_WEIGHT)
+    }
 }
 
 /// Returns the longest outage in each gap of the service, within the intervals that were healthy for longer than `limit`.

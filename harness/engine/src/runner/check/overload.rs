@@ -2,7 +2,7 @@
 //! wait for a processor about as long as for a heartbeat.
 
 use crate::{
-    checker::{CheckResult, Record, Verdict},
+    checker::{AvailabilityRule, CheckResult, Record, Verdict},
     history::Outcome,
     runner::Clock,
 };
@@ -45,23 +45,45 @@ impl Load {
         median(self.samples.iter().filter(|(time, _)| within.contains(time)).map(|(_, ready)| *ready))
     }
 
-    /// Changes the result of `availability` to unknown if the machine was overloaded in each outage, and if that also slowed
-    /// down the operations that succeeded.
-    pub fn excuse(&self, result: &mut CheckResult, record: &Record) {
+    /// Returns for how long Whitewater itself did not run in this period, in ns. Its clients and proxies stand still then.
+    fn stalled(&self, from: u64, to: u64) -> u64 {
+        let due = |time: u64| time + 2 * INTERVAL.as_nanos() as u64;
+        self.samples.windows(2).map(|pair| pair[1].0.min(to).saturating_sub(due(pair[0].0).max(from))).sum()
+    }
+
+    /// Returns the evidence if no outage is too long without the time in which Whitewater did not run.
+    fn describe_stalls(&self, result: &CheckResult, record: &Record) -> Option<String> {
+        let longest = result.counts.get(AvailabilityRule::LONGEST)? * 1_000_000;
+        let starts = result.violations.iter().map(|outage| outage.time);
+        let stalled = starts.map(|from| from.map_or(0, |from| self.stalled(from, from + longest))).min()?;
+        let is_cause = stalled > 0 && Duration::from_nanos(longest - stalled) <= record.fail_over;
+        is_cause.then(|| format!("Whitewater itself did not run for {} ms of that time", stalled / 1_000_000))
+    }
+
+    /// Returns the evidence if too many threads were ready in each outage, and if that also slowed down the operations that
+    /// succeeded.
+    fn describe_load(&self, result: &CheckResult, record: &Record) -> Option<String> {
         let loads = result.violations.iter().map(|outage| outage.time.map_or(0, |from| self.during(from, record)));
         let most = THREADS_PER_PROCESSOR * self.processors + record.nodes.len() as u64;
-        let Some(ready) = loads.min().filter(|ready| self.processors > 0 && *ready > most) else { return };
+        let ready = loads.min().filter(|ready| self.processors > 0 && *ready > most)?;
         let successes = record.operations.iter().filter(|operation| operation.outcome == Outcome::Ok);
         let latency = Duration::from_nanos(median(successes.filter_map(|it| Some(it.end_time? - it.call_time))));
         if latency < record.fail_over / SLOW_DIVISOR {
-            return;
+            return None;
         }
-        result.summary += &format!(
-            ". But this machine was overloaded: {ready} threads wanted its {} processors, and the median operation took \
-             {} ms. Repeat the test on a quieter machine",
-            self.processors,
-            latency.as_millis()
-        );
+        let (processors, latency_ms) = (self.processors, latency.as_millis());
+        Some(format!(
+            "{ready} threads wanted its {processors} processors, and the median operation took {latency_ms} ms"
+        ))
+    }
+
+    /// Changes the result of `availability` to unknown if the machine was overloaded in each outage.
+    pub fn excuse(&self, result: &mut CheckResult, record: &Record) {
+        let Some(evidence) = self.describe_load(result, record).or_else(|| self.describe_stalls(result, record)) else {
+            return;
+        };
+        result.summary +=
+            &format!(". But this machine was overloaded: {evidence}. Repeat the test on a quieter machine");
         result.verdict = Verdict::Unknown;
         result.violations.clear();
         result.counts.insert(OVERLOADED.to_owned(), 1);
@@ -85,6 +107,16 @@ mod tests {
 
     const SECOND: u64 = 1_000_000_000;
 
+    fn outage(second: &u64) -> Violation {
+        Violation {
+            property: "Availability".to_owned(),
+            summary: String::new(),
+            explanation: Vec::new(),
+            time: Some(second * SECOND),
+            witness: Witness::None,
+        }
+    }
+
     /// Judges outages that begin at these seconds. The machine is overloaded in the first ten.
     fn verdict(outages: &[u64], latency_ms: u64) -> Verdict {
         let samples = (0..20).map(|second| (second * SECOND, if second < 10 { 25 } else { 9 })).collect();
@@ -104,16 +136,24 @@ mod tests {
         };
         let (nodes, fail_over) = (vec![String::new(); 3], Duration::from_secs(3));
         let record = Record { operations: vec![read], nodes, fail_over, ..Record::default() };
-        let outage = |second: &u64| Violation {
-            property: "Availability".to_owned(),
-            summary: String::new(),
-            explanation: Vec::new(),
-            time: Some(second * SECOND),
-            witness: Witness::None,
-        };
         let mut result = CheckResult::of(outages.iter().map(outage).collect(), [], String::new);
         Load { processors: 2, samples }.excuse(&mut result, &record);
         result.verdict
+    }
+
+    #[test]
+    fn the_time_in_which_whitewater_did_not_run_is_no_part_of_an_outage() {
+        let ticks = (0..100).filter(|tick| !(21..35).contains(tick));
+        let load = Load { processors: 2, samples: ticks.map(|tick| (tick * SECOND / 10, 1)).collect() };
+        let record = Record { fail_over: Duration::from_secs(3), ..Record::default() };
+        let verdict = |second: u64, length_ms: u64| {
+            let counts = [(AvailabilityRule::LONGEST, length_ms)];
+            let mut result = CheckResult::of(vec![outage(&second)], counts, String::new);
+            load.excuse(&mut result, &record);
+            result.verdict
+        };
+        assert_eq!(verdict(1, 4000), Verdict::Unknown);
+        assert_eq!([verdict(1, 5000), verdict(4, 3100)], [Verdict::Invalid; 2]);
     }
 
     #[test]
