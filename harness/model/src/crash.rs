@@ -37,6 +37,8 @@ const CONSEQUENCES: [&str; 7] = [
 /// The levels of log lines after which a server ends, and the number of its last lines among which such a line can be.
 const FATAL: [&str; 4] = ["fatal", "panic", "crit", "critical"];
 const SHUTDOWN_LINES: usize = 10;
+/// The labels of lines that give the cause of the error before them.
+const DETAILS: [&str; 4] = ["detail:", "caused by", "cause:", "reason:"];
 /// The beginnings of words with which a program says why it gives up.
 const ERRORS: &str = "fatal panic crit error exception fail cannot could unable corrupt abort invalid mismatch exceeded \
     unexpected inconsistent violat damaged";
@@ -169,6 +171,12 @@ pub(crate) fn fatal_error(lines: &[String]) -> Option<&str> {
     let fatal = Vec::from_iter(spoken(lines).rev().take(SHUTDOWN_LINES).filter(|line| is_fatal(line)));
     let explained = fatal.iter().find(|line| error_words(line).len() > 1);
     explained.or(fatal.last()).map(|line| line.as_str())
+}
+
+/// Returns the line after a fatal one, if it continues that message.
+pub(crate) fn detail<'a>(lines: &'a [String], fatal: &str) -> Option<&'a str> {
+    let next = lines.get(lines.iter().rposition(|line| line == fatal)? + 1)?;
+    DETAILS.iter().any(|label| next.to_lowercase().contains(label)).then_some(next)
 }
 
 pub(crate) fn is_fatal(line: &str) -> bool {

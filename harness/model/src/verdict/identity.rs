@@ -12,7 +12,9 @@ use crate::{
     pattern::matches,
     symptom::RECOVERY,
 };
-use notation::{CommandFailure, SIGNAL, STATEMENT, after_line, before_brackets, is_short_form, lacks_cause};
+use notation::{
+    CommandFailure, SIGNAL, STATEMENT, after_line, before_brackets, is_short_form, lacks_cause, without_lines,
+};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
@@ -152,10 +154,12 @@ impl Identity {
         if let Some(report) = Report::fatal(output).filter(|report| report.may_end_with(status)) {
             return Identity::of_report(report);
         }
-        let message = match (crash::last_error(output, status), fatal) {
-            (Some(last), Some(fatal)) if !crash::is_fatal(last) => after_line(&masked(last), &masked(fatal)),
-            (last, _) => last.map(masked).unwrap_or_default(),
-        };
+        let mut message = String::new();
+        if let Some(last) = crash::last_error(output, status) {
+            let cause = fatal.filter(|_| !crash::is_fatal(last));
+            let detail = fatal.and_then(|fatal| crash::detail(output, fatal)).filter(|detail| *detail != last);
+            message = cause.into_iter().chain(detail).fold(masked(last), |it, line| after_line(&it, &masked(line)));
+        }
         Identity::Crash { message, frames: Vec::new(), status: status.to_owned() }
     }
 
@@ -168,7 +172,7 @@ impl Identity {
             (Crash { message, frames, status }, Crash { message: said, frames: found, status: ended }) => {
                 let has_frames =
                     (0..).zip(frames).all(|(at, it)| matches(it, found.get(at).map_or("", String::as_str)));
-                let has_message = says(message, said) || before_brackets(said).is_some_and(|last| says(message, last));
+                let has_message = says(message, said) || without_lines(said).any(|start| says(message, start));
                 has_message && has_frames && (status.is_empty() || matches(status, ended))
             }
             (ForbiddenLine { line: pattern }, ForbiddenLine { line: text })

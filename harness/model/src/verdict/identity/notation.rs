@@ -71,6 +71,12 @@ pub(super) fn lacks_cause(message: &str) -> bool {
     has_signal || (needs_place(message) && !message.contains(PLACE))
 }
 
+/// Returns the message without one or more of the lines that [`after_line`] has added.
+pub(super) fn without_lines(message: &str) -> impl Iterator<Item = &str> {
+    let starts = message.match_indices(" [").map(|(at, _)| message.split_at(at));
+    starts.filter(|(_, rest)| rest[2..].starts_with(LINE_BEFORE) && rest.ends_with(']')).map(|(start, _)| start)
+}
+
 pub(super) fn before_brackets(message: &str) -> Option<&str> {
     let message = message.strip_suffix(']')?;
     [STATEMENT, SIGNAL, LINE_BEFORE].iter().find_map(|start| Some(message.split_once(&format!(" [{start}"))?.0))

@@ -48,6 +48,10 @@ fn the_fatal_line_before_a_usual_last_error_tells_two_ends_apart() {
     assert!(!with(no_checkpoint).covers(&with(no_file)) && !with(no_file).covers(&with(no_checkpoint)));
     assert_eq!(with(no_file), with(&format!("{refusal}\n{no_file}\n{refusal}")));
     assert!(ended("exit status: 1", last).covers(&with(no_file)), "a stored entry has only the last error");
+    let general = "FATAL: could not access status of transaction 7";
+    let of_file = |file: &str| with(&format!("{general}\nDETAIL: Could not open file \"{file}\"."));
+    assert!(!of_file("pg_xact").covers(&of_file("pg_subtrans")));
+    assert!(with(general).covers(&of_file("pg_xact")) && ended("exit status: 1", last).covers(&of_file("pg_xact")));
 }
 
 #[test]
