@@ -1,132 +1,139 @@
-"""Measures the figures of docs/figures.md, one after the other. The machine should be idle."""
+"""Measures the figures of docs/figures.md. The machine should be idle. See bench/bugs/README.md."""
 
 import argparse
-import json
-import re
+import os
 import shutil
-import signal
-import subprocess
-import time
-import tomllib
+import sys
+from collections.abc import Iterable
 from fnmatch import fnmatch
 from pathlib import Path
-from typing import Any
 
-import pgbench
-
-Entry = dict[str, Any]
-
-HERE = Path(__file__).resolve().parent
-PROJECT = HERE.parent.parent
-# A search gives consecutive seeds to its trials, so the seeds of two searches are far apart.
-SEED_DISTANCE = 10_000
+import bugs
+import cpu
+import others
+import searches
+import summary
+from packages import NotInstalled
 
 
-def installed(package: str, out: Path) -> str:
-    """Returns the directory with the programs of a conda-forge package, such as `postgresql=12.3`."""
-    prefix = out / "packages" / package.replace("=", "-")
-    if not (prefix / "bin").exists():
-        options = ["-q", "-y", "--override-channels", "-c", "conda-forge"]
-        subprocess.run(["micromamba", "create", *options, "-p", prefix, package], check=True)
-    return str(prefix / "bin")
+def chosen(names: Iterable[str], patterns: list[str]) -> list[str]:
+    names = list(names)
+    for pattern in patterns:
+        if not any(fnmatch(name, pattern) for name in names):
+            raise SystemExit(f"nothing matches {pattern}; the names are: {' '.join(names)}")
+    return [name for name in names if any(fnmatch(name, pattern) for pattern in patterns)]
 
 
-def symptoms(search: Path, other_bug: str = "") -> list[str]:
-    """Returns a line for each symptom so far, as `CHECKER: PROPERTY: SUMMARY [FEATURES] <NEMESES>`."""
-    lines = []
-    try:
-        for finding in json.loads((search / "search.json").read_bytes())["findings"]:
-            for number, case in enumerate(finding["cases"], start=1):
-                folder = search / "findings" / str(finding["number"])
-                if number > 1:
-                    folder /= f"symptoms/{number}"
-                logs = folder.glob("run/nodes/*/stderr")
-                if other_bug and any(other_bug in log.read_text(errors="replace") for log in logs):
-                    continue
-                features = " ".join(json.loads((folder / "run/test.json").read_bytes()).get("features", []))
-                symptom = case["symptom"]
-                nemeses = " ".join(case["signature"]["nemeses"])
-                lines.append(f"{symptom['checker']}: {symptom['property']}: {case['summary']} [{features}] <{nemeses}>")
-    except (FileNotFoundError, json.JSONDecodeError):
-        pass  # The search is writing these files, and the next call reads them.
-    return lines
+def chosen_bugs(patterns: list[str]) -> list[bugs.Bug]:
+    by_name = {bug.name: bug for bug in bugs.load_all()}
+    return [by_name[name] for name in chosen(by_name, patterns)]
 
 
-def wait_for_symptom(search: subprocess.Popen[bytes], folder: Path, entry: Entry) -> float | None:
-    """Interrupts the search at the symptom, and returns the seconds until then."""
-    start = time.monotonic()
-    while True:
-        has_ended = search.poll() is not None
-        if any(re.search(entry["symptom"], line) for line in symptoms(folder, entry.get("other_bug", ""))):
-            search.send_signal(signal.SIGINT)
-            return round(time.monotonic() - start, 1)
-        if has_ended:
-            return None
-        time.sleep(0.5)
+def install(options: argparse.Namespace) -> bool:
+    is_complete = True
+    for bug in chosen_bugs(options.names):
+        for side, version in bug.versions.items():
+            test = options.cache / "tests" / bug.name / side
+            shutil.rmtree(test, ignore_errors=True)
+            try:
+                searches.prepare(bug, side, options.cache, test)
+                print(f"{bug.name}, {version.name}: cd {test} && whitewater search {' '.join(version.arguments)}", flush=True)
+            except NotInstalled as error:
+                print(f"{bug.name}, {version.name}: NOT INSTALLED: {error}", flush=True)
+                is_complete = False
+    return is_complete
 
 
-def of_search(search: Path) -> Entry:
-    state = json.loads((search / "search.json").read_bytes())
-    return {"trials": state["trials"], "undecided": state["account"]["undecided"], "symptoms": symptoms(search)}
+def search(options: argparse.Namespace) -> bool:
+    is_control = options.command == "controls"
+    side = bugs.FIXED if is_control else bugs.AFFECTED
+    named = chosen_bugs(options.names)
+    paths = [options.against, options.program] if options.against else [options.program]
+    programs = {searches.keep_program(path, options.out): str(path) for path in paths}
+    if len(programs) < len(paths):
+        raise SystemExit("the two programs are the same")
+    if not 1 <= options.cpus <= min(len(os.sched_getaffinity(0)), options.budget):
+        raise SystemExit("--cpus must be at least 1, and at most the number of CPUs and the budget")
+    cpu.Counter().close()
+
+    # The programs take turns, so that a slow hour of the machine hits both.
+    planned = [
+        searches.Search(bug, side, seed, program, options.budget, options.cpus, options.cache)
+        for seed in dict.fromkeys(options.seeds)
+        for bug in named
+        if side in bug.versions
+        for program in programs
+    ]
+    # An installation would disturb the searches beside it. The search that needs it reports a failure.
+    for package in {it.key(): it for one in planned for it in one.bug.versions[side].packages.values()}.values():
+        try:
+            package.install(options.cache)
+        except NotInstalled as error:
+            print(error, file=sys.stderr)
+
+    results: summary.Results = {}
+    for one, result in searches.run_all(planned, options.cpus):
+        results[one.bug.name, one.seed, programs[one.program]] = result
+        what = f"{one.bug.name}, {programs[one.program]}, seed {one.seed}"
+        print(f"{len(results)}/{len(planned)} {what}: {result.cell(is_control)} {result.note}", file=sys.stderr)
+    results = {key: results[key] for key in ((it.bug.name, it.seed, programs[it.program]) for it in planned)}
+
+    if results:
+        print(*summary.table(results, is_control), "", sep="\n")
+        print(*summary.totals(results, list(programs.values()), options.budget, is_control), sep="\n")
+    if without := [bug.name for bug in named if side not in bug.versions]:
+        print("no fixed version:", ", ".join(without))
+    if not is_control:
+        print("not known during development:", ", ".join(bug.name for bug in named if not bug.is_known) or "none")
+    return all(it.is_measured and not (is_control and it.outcome == summary.FOUND) for it in results.values())
 
 
-def of_test(run: Path) -> Entry:
-    violations = json.loads((run / "results.json").read_bytes())["checkers"]["transactions"].get("violations", [])
-    return {"transactions": pgbench.transactions_of(run), "anomalies": sorted({it["property"] for it in violations})}
+def measure_others(options: argparse.Namespace) -> bool:
+    entries = others.load_all()
+    entries = {name: entries[name] for name in chosen(entries, options.names)}
+    others.measure_all(searches.keep_program(options.program, options.out), entries, options.seed, options.cache)
+    return True
 
 
-def measure(program: Path, entry: Entry, seed: int, folder: Path) -> Entry:
-    words = [re.sub(r"\{(.*)\}", lambda it: installed(it[1], folder.parent), word) for word in entry["run"].split()]
-    if words[0] != "bench":
-        words += ["--seed", str(seed), "--out", str(folder)]
-    shutil.rmtree(folder, ignore_errors=True)
-    folder.mkdir(parents=True)
+def absolute(text: str) -> Path:
+    return Path(text).resolve()
 
-    result: Entry = {}
-    start = pgbench.machine_cpu_s()
-    with (folder / "output.txt").open("w") as output:
-        process = subprocess.Popen([program, *words], cwd=PROJECT, stdout=output, stderr=output)
-        if "symptom" in entry:
-            result["found_after_s"] = wait_for_symptom(process, folder / "search", entry)
-        result["exit_code"] = process.wait()
-    is_cut_short = process.returncode < 0 or process.returncode == 130
-    if process.returncode in (254, 255) or (is_cut_short and not result.get("found_after_s")):
-        raise SystemExit(f"nothing was measured; see {folder}/output.txt")
-    result["cpu_s"] = round(pgbench.machine_cpu_s() - start, 1)
-    if words[0] == "search":
-        result |= of_search(folder / "search")
-    if words[0] == "test":
-        result |= of_test(folder / "latest")
-    if "pgbench" in entry:
-        rate = pgbench.repeat(folder / "latest", Path(installed(entry["pgbench"], folder.parent)))
-        result["share_of_pgbench"] = result["transactions"] / result["cpu_s"] / rate
-    return result
+
+def seeds(text: str) -> list[int]:
+    return [int(word) for word in text.split(",")]
 
 
 def main() -> None:
+    target = others.PROJECT / "target/figures"
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("program", type=Path, help="a release build of whitewater")
-    parser.add_argument("out", type=Path, help="the folder for the results; those that it has are not measured again")
-    parser.add_argument("names", nargs="*", default=["*"], help="entries of figures.toml, such as 'bug.*'")
-    parser.add_argument("--seed", type=int, required=True, help="choose one that no tuning has used")
-    options = parser.parse_intermixed_args()
-
-    groups = tomllib.loads((HERE / "figures.toml").read_text())
-    entries = {f"{group}.{name}": entry for group, table in groups.items() for name, entry in table.items()}
-    for pattern in options.names:
-        if not any(fnmatch(name, pattern) for name in entries):
-            parser.error(f"figures.toml has no entry {pattern}")
-    chosen = [name for pattern in options.names for name in entries if fnmatch(name, pattern)]
-
-    # The entries take turns, so that a slow hour of the machine does not hit all runs of one.
-    runs = [(turn, name) for name in chosen for turn in range(entries[name].get("times", 1))]
-    for turn, name in sorted(runs, key=lambda run: run[0]):
-        seed = options.seed + turn * SEED_DISTANCE
-        folder = options.out.resolve() / f"{name}-{seed}"
-        saved = folder / "result.json"
-        if not saved.exists():
-            saved.write_text(json.dumps(measure(options.program.resolve(), entries[name], seed, folder)))
-        print(folder.name, saved.read_text(), flush=True)
+    commands = parser.add_subparsers(dest="command", required=True)
+    for name, function, text in [
+        ("bugs", search, "print the CPU seconds that default searches need for the bugs of bench/bugs"),
+        ("controls", search, "search the fixed versions, which must not show their bugs"),
+        ("install", install, "only install the bugs, and print the commands that search them"),
+        ("others", measure_others, "measure the entries of figures.toml"),
+    ]:
+        command = commands.add_parser(name, help=text, description=text)
+        command.set_defaults(function=function)
+        command.add_argument("names", nargs="*", default=["*"], help="patterns of names, such as 'etcd-*' (default: all)")
+        command.add_argument("--cache", type=absolute, default=target / "cache", help="the folder for installations")
+        if function is not install:
+            command.add_argument("--program", type=Path, required=True, help="a release build of whitewater")
+            command.add_argument("--out", type=absolute, default=target, help="the folder for results; none is measured twice")
+        if function is measure_others:
+            command.add_argument("--seed", type=int, required=True, help="choose one that no tuning has used")
+        if function is search:
+            command.add_argument("--against", type=Path, metavar="PROGRAM", help="an earlier build, to compare with")
+            command.add_argument("--seeds", type=seeds, required=True, help="such as 10000,20000: far apart, and not used in tuning")
+            command.add_argument("--budget", type=int, default=300, help="the CPU seconds of each search (default: 300)")
+            command.add_argument("--cpus", type=int, default=1, help="the CPUs of each search (default: 1)")
+    options = parser.parse_args()
+    try:
+        sys.exit(0 if options.function(options) else 1)
+    except (OSError, NotInstalled) as error:
+        sys.exit(str(error))
+    except KeyboardInterrupt:
+        sys.exit(130)
 
 
 if __name__ == "__main__":

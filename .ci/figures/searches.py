@@ -1,0 +1,176 @@
+"""Runs the searches of the benchmark, and keeps their results."""
+
+import hashlib
+import json
+import os
+import queue
+import shutil
+import signal
+import subprocess
+import threading
+import time
+from collections.abc import Iterator
+from contextlib import closing, suppress
+from dataclasses import asdict, dataclass
+from pathlib import Path
+from typing import Any
+
+import cpu
+from bugs import Bug, Facts, findings_of, read_json
+from packages import NotInstalled
+from summary import FOUND, MISSED, NOT_INSTALLED, NOT_SEARCHED, Result
+
+# Only the distribution's programs, so that a user's own `python3` or `docker` changes no result.
+PATH = "/usr/bin:/bin:/usr/sbin:/sbin"
+LOOK_S = 0.1
+STOP_S = 30
+
+
+def prepare(bug: Bug, side: str, cache: Path, test: Path) -> None:
+    """Installs what a version needs, and puts its test into a folder."""
+    if missing := [program for program in bug.needs if not shutil.which(program, path=PATH)]:
+        raise NotInstalled(f"this machine lacks {', '.join(missing)}")
+    folders = {name: package.install(cache) for name, package in bug.versions[side].packages.items()}
+    (test / "lib").mkdir(parents=True)
+    bug.copy_test(side, test)
+    for name, folder in folders.items():
+        (test / "lib" / name).symlink_to(folder)
+
+
+def environment(test: Path, cache: Path) -> dict[str, str]:
+    kept = {name: os.environ[name] for name in ("HOME", "TMPDIR") if name in os.environ}
+    return kept | {"PATH": PATH, "WHITEWATER_IMAGES": str(test / "lib/images"), "WHITEWATER_CACHE": str(cache / "whitewater")}
+
+
+def keep_program(program: Path, out: Path) -> Path:
+    """Returns a copy in a folder of its own, so that a new build neither disturbs a measurement nor inherits results."""
+    copy = out / hashlib.sha256(program.read_bytes()).hexdigest()[:12] / "whitewater"
+    if not copy.exists():
+        copy.parent.mkdir(parents=True, exist_ok=True)
+        Path(shutil.copy(program, copy.with_suffix(".part"))).replace(copy)
+    return copy
+
+
+def why_not_searched(exit_code: int | None, state: dict[str, Any]) -> str | None:
+    """Judges a search without the symptom. It has no exit code if it was stopped at the end of its budget."""
+    if exit_code not in (None, 0, 1, 2, 3, 4):
+        return f"exit code {exit_code}"
+    if not any(row["trials"] for name, row in state.get("sources", {}).items() if name not in ("calibration", "triage")):
+        return "no trial followed the calibration"
+    return None
+
+
+def stop(process: subprocess.Popen[bytes]) -> None:
+    process.send_signal(signal.SIGINT)
+    try:
+        process.wait(STOP_S)
+    except subprocess.TimeoutExpired:
+        os.killpg(process.pid, signal.SIGKILL)
+        process.wait()
+
+
+@dataclass(frozen=True)
+class Search:
+    bug: Bug
+    side: str
+    seed: int
+    program: Path
+    budget_s: int
+    cpus: int
+    cache: Path
+
+    def folder(self) -> Path:
+        name = f"{self.side}-{self.seed}-{self.budget_s}s-{self.cpus}cpu-{self.bug.digest(self.side)}"
+        return self.program.parent / self.bug.name / name
+
+    def result(self) -> Result:
+        """Measures, unless an earlier call has done so. What could not be measured is tried again."""
+        folder = self.folder()
+        saved = folder / "result.json"
+        if saved.exists():
+            fields = read_json(saved)
+            return Result(**fields | {"others": tuple(fields["others"])})
+        shutil.rmtree(folder, ignore_errors=True)
+        try:
+            prepare(self.bug, self.side, self.cache, folder / "test")
+        except NotInstalled as error:
+            return Result(NOT_INSTALLED, note=str(error))
+        result = self.measure(folder)
+        if result.is_measured:
+            saved.with_suffix(".part").write_text(json.dumps(asdict(result), indent=2))
+            saved.with_suffix(".part").replace(saved)
+        return result
+
+    def measure(self, folder: Path) -> Result:
+        wall_s, test, output = self.budget_s // self.cpus, folder / "test", folder / "output.txt"
+        # The search must not outlive this script, whose next start deletes its folder.
+        command = ["setpriv", "--pdeathsig", "KILL", str(self.program), "search", *self.bug.versions[self.side].arguments]
+        command += ["--budget", f"{wall_s}s", "--seed", str(self.seed), "--out", str(folder)]
+        with closing(cpu.Counter()) as counter, output.open("w") as file:
+            variables = environment(test, self.cache)
+            process = subprocess.Popen(
+                command, cwd=test, env=variables, stdin=subprocess.DEVNULL, stdout=file, stderr=file, start_new_session=True
+            )
+            try:
+                return self.watch(process, counter, folder / "search", 2 * wall_s + 120)
+            except (OSError, ValueError, KeyError) as error:
+                return Result(NOT_SEARCHED, note=f"{error}; see {output}")
+            finally:
+                stop(process)
+
+    def watch(self, process: subprocess.Popen[bytes], counter: cpu.Counter, search: Path, limit_s: float) -> Result:
+        start, symptom, file = time.monotonic(), self.bug.symptom, search / "search.json"
+        read_version = None
+        findings: dict[str, Facts] = {}
+        state: dict[str, Any] = {}
+        while True:
+            exit_code, cpu_s, wall_s = process.poll(), counter.seconds(), time.monotonic() - start
+            is_spent = cpu_s >= self.budget_s
+            if is_spent:
+                # An interrupted search writes its state, but what it finds from now on is too late.
+                stop(process)
+                state = read_json(file) if file.exists() else {}
+            elif exit_code is not None and file.exists():
+                findings, state = findings_of(search, symptom.needs_log()), read_json(file)
+            else:
+                # The search may be writing these files. The next turn then reads them.
+                with suppress(FileNotFoundError, json.JSONDecodeError):
+                    if (version := file.stat().st_mtime_ns) != read_version:
+                        findings, state = findings_of(search, symptom.needs_log()), read_json(file)
+                        read_version = version
+
+            shown = [run for run, facts in findings.items() if symptom.matches(facts)]
+            if shown or is_spent or exit_code is not None:
+                break
+            if wall_s > limit_s:
+                raise TimeoutError(f"the search had not ended after {wall_s:.0f} s")
+            time.sleep(LOOK_S)
+
+        if not shown and (reason := why_not_searched(exit_code, state)):
+            raise ValueError(reason)
+        others = tuple(" | ".join(facts["failure"].splitlines()[:2]) for run, facts in findings.items() if run not in shown)
+        note = str(search / shown[0]) if shown else ""
+        return Result(FOUND if shown else MISSED, round(cpu_s, 2), round(wall_s, 2), state["trials"], note, others)
+
+
+def run_all(searches: list[Search], cpus: int) -> Iterator[tuple[Search, Result]]:
+    """Gives each search so many CPUs of its own, and runs as many at a time as the CPUs of this process allow."""
+    waiting = iter(searches)
+    ended: queue.Queue[tuple[Search, Result | Exception]] = queue.Queue()
+
+    def work(own: list[int]) -> None:
+        os.sched_setaffinity(0, own)
+        for search in waiting:
+            try:
+                ended.put((search, search.result()))
+            except Exception as error:  # noqa: BLE001 - The main thread raises it.
+                ended.put((search, error))
+
+    allowed = sorted(os.sched_getaffinity(0))
+    for first in range(0, len(allowed) - cpus + 1, cpus):
+        threading.Thread(target=work, args=[allowed[first : first + cpus]], daemon=True).start()
+    for _ in searches:
+        search, result = ended.get()
+        if isinstance(result, Exception):
+            raise result
+        yield search, result
