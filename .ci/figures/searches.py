@@ -51,13 +51,18 @@ def keep_program(program: Path, out: Path) -> Path:
     return copy
 
 
-def why_not_searched(exit_code: int | None, state: dict[str, Any]) -> str | None:
+def why_not_searched(exit_code: int | None, trials: list[dict[str, Any]]) -> str | None:
     """Judges a search without the symptom. It has no exit code if it was stopped at the end of its budget."""
     if exit_code not in (None, 0, 1, 2, 3, 4):
         return f"exit code {exit_code}"
-    if not any(row["trials"] for name, row in state.get("sources", {}).items() if name not in ("calibration", "triage")):
-        return "no trial followed the calibration"
+    if not any(trial["exit_code"] == 0 for trial in trials):
+        return "no trial passed, so the test may be broken"
     return None
+
+
+def trials_of(search: Path) -> list[dict[str, Any]]:
+    file = search / "trials.jsonl"
+    return [json.loads(line) for line in file.read_text().splitlines()] if file.exists() else []
 
 
 def stop(process: subprocess.Popen[bytes]) -> None:
@@ -146,7 +151,7 @@ class Search:
                 raise TimeoutError(f"the search had not ended after {wall_s:.0f} s")
             time.sleep(LOOK_S)
 
-        if not shown and (reason := why_not_searched(exit_code, state)):
+        if not shown and (reason := why_not_searched(exit_code, trials_of(search))):
             raise ValueError(reason)
         others = tuple(" | ".join(facts["failure"].splitlines()[:2]) for run, facts in findings.items() if run not in shown)
         note = str(search / shown[0]) if shown else ""

@@ -133,11 +133,10 @@ class Symptoms(InFolder):
             facts(failure="commands: Success: failed\nstale #\nstale 7", faults="kill kill: n1", log="a line"),
         )
 
-    def test_a_search_that_failed_or_only_calibrated_is_no_miss(self) -> None:
-        began = {"sources": {"calibration": {"trials": 2}, "breadth": {"trials": 0}}}
-        searched = {"sources": {"breadth": {"trials": 1}}}
-        for exit_code, state in ((254, {}), (None, {}), (4, began), (255, searched), (-9, searched), (130, searched)):
-            self.assertIsNotNone(why_not_searched(exit_code, state))
+    def test_a_search_that_failed_or_whose_trials_all_failed_is_no_miss(self) -> None:
+        broken, searched = [{"exit_code": 1}], [{"exit_code": 0}, {"exit_code": 1}]
+        for exit_code, trials in ((254, []), (None, []), (1, broken), (255, searched), (-9, searched), (130, searched)):
+            self.assertIsNotNone(why_not_searched(exit_code, trials))
         for exit_code in (None, 0, 1, 4):
             self.assertIsNone(why_not_searched(exit_code, searched))
 
