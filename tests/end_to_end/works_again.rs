@@ -123,7 +123,7 @@ fn a_retry_neither_hides_a_loss_nor_is_accused_of_what_the_last_check_did() {
             .faults(&[KILL])
     };
     assert_ends(&with("[ ! -e /tmp/lost ]"), "", 1, "eventually_a failed");
-    assert_ends(&with(": >/tmp/closed"), "", 0, "cannot be repeated without faults either");
+    assert_ends(&with(": >/tmp/closed"), "", 0, "does no better without faults");
     assert_ends(&with("").file("pause.sh", "sleep 999"), "", 3, "serial_driver_a did not work again");
 }
 
@@ -160,7 +160,7 @@ fn a_control_run_decides_whether_an_action_can_be_repeated() {
     };
     assert_ends(&with(999, "[ ! -e /tmp/broken ]"), "", 3, "the action a did not work again");
     assert_ends(&with(4, "[ ! -e /tmp/broken ]"), "", 0, "it is repeated at the end");
-    assert_ends(&with(0, "mkdir /tmp/once"), "", 0, "cannot be repeated without faults either");
+    assert_ends(&with(0, "mkdir /tmp/once"), "", 0, "does no better without faults");
     assert_ends(&with(0, "true").faults(&[&early, KILL]), "", 0, "the action a was not tried after the last fault");
 }
 

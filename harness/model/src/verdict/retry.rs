@@ -72,7 +72,7 @@ impl Retry {
         let (weight, reason) = match self.outcome {
             RetryOutcome::Worked | RetryOutcome::Failed => return None,
             RetryOutcome::Suspect => (Weight::ProvesNothing, "no control run has shown whether it has to"),
-            RetryOutcome::NotRepeatable => (Weight::Remark, "it cannot be repeated without faults either"),
+            RetryOutcome::NotRepeatable => (Weight::Remark, "it does no better without faults"),
             RetryOutcome::Undecided => (Weight::Remark, "its tries are too few to rule out chance"),
             RetryOutcome::Contended => (Weight::Remark, "its failures may be conflicts between clients; lower --rate"),
             RetryOutcome::NotHealed => (Weight::Remark, "a fault was not undone"),

@@ -3,6 +3,9 @@
 //!
 //! A correct broker may give all items to one consumer. So they pass together, by taking the items that wait. One delivery is
 //! not enough, because it may come from a consumer's own buffer.
+//!
+//! A broker may also limit the jobs that a consumer holds, and the workload leaves some unacknowledged on purpose. So if a queue
+//! stays silent, the consumers acknowledge those, and get their time again.
 
 use super::{Recovery, comeback::listed, final_reads::keys};
 use crate::{
@@ -29,6 +32,8 @@ const TAKES: [&str; 2] = ["take", "dequeue"];
 const PUTS: [&str; 2] = ["submit", "enqueue"];
 /// So many deliveries from a queue are enough, however many items wait.
 const DELIVERIES_MAX: usize = 200;
+/// A queue is silent after one of so many parts of the time for recovery.
+const SILENCE_PARTS: u64 = 4;
 /// The requests a second of consumers in a test without a rate. Empty answers at full speed would fill the history.
 const DRAIN_RATE: f64 = 500.0;
 
@@ -88,6 +93,8 @@ struct Takes {
     recovery_ns: u64,
     /// The operations that have to follow deliveries.
     acks: Vec<(Process, Invocation)>,
+    /// The acknowledgements of the jobs that the consumers still hold from the workload.
+    held: Vec<(Process, Invocation)>,
     drain: Arc<Mutex<Drain>>,
 }
 
@@ -154,6 +161,18 @@ fn open_queue<'a>(operations: impl Iterator<Item = &'a Operation> + Clone, last_
     queue.has_items().then_some(queue)
 }
 
+/// Returns an acknowledgement for the last delivery of each job that has had none.
+fn held_jobs(history: &[Operation]) -> Vec<(Process, Invocation)> {
+    let job = |value: &Value| (value[0].to_string(), item(&value[1]));
+    let takes = history.iter().filter(|operation| operation.f == "take" && is_delivery(operation));
+    let mut last_takes = BTreeMap::from_iter(takes.map(|take| (job(&take.output), take)));
+    for ack in history.iter().filter(|operation| operation.f == "ack" && operation.outcome == Outcome::Ok) {
+        last_takes.remove(&job(&ack.input));
+    }
+    let ack = |take: &Operation| (Process::Client(take.process), Invocation::new("ack", Value::clone(&take.output)));
+    last_takes.into_values().map(ack).collect()
+}
+
 impl Takes {
     /// Returns `None` if there is nothing to ask.
     fn new(workload: Arc<dyn Workload>, history: &[Operation], last_heal: u64, recovery_ns: u64) -> Option<Takes> {
@@ -165,7 +184,8 @@ impl Takes {
         if drain.open.is_empty() {
             return None;
         }
-        Some(Takes { workload, function, recovery_ns, acks: Vec::new(), drain: Arc::new(Mutex::new(drain)) })
+        let (held, drain) = (held_jobs(history), Arc::new(Mutex::new(drain)));
+        Some(Takes { workload, function, recovery_ns, acks: Vec::new(), held, drain })
     }
 
     fn drain(&self) -> Arc<Mutex<Drain>> {
@@ -183,7 +203,11 @@ impl Generator for Takes {
         // After a stall, the others stay open, because each would cost the time for recovery again.
         if let Some(mut entry) = open.first_entry().filter(|_| stalled.is_none()) {
             let since = *entry.get_mut().asked_since.get_or_insert(now_ns);
-            if now_ns - since <= self.recovery_ns {
+            if now_ns - since > self.recovery_ns / SILENCE_PARTS && !self.held.is_empty() {
+                self.acks.append(&mut self.held);
+                entry.get_mut().asked_since = None;
+            }
+            if now_ns - since <= self.recovery_ns || entry.get().asked_since.is_none() {
                 return Next::Invoke(Invocation::new(&self.function, json!([entry.key(), null])));
             }
             *stalled = Some((entry.remove_entry().0, since..now_ns));
@@ -227,7 +251,6 @@ impl Drain {
             let rate = if stall.contains(&take.call_time) { &mut sample.late } else { &mut sample.before };
             rate.add(!is_delivery(take));
         }
-        // A broker may also hold items back from consumers that have not acknowledged earlier ones.
         let outcome = if sample.is_surely_worse() { RetryOutcome::Suspect } else { RetryOutcome::Undecided };
         let error =
             format!("{} requests got nothing from `{name}`, but then a new client got an item", sample.late.trials);
