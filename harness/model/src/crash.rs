@@ -166,11 +166,25 @@ pub(crate) fn last_error<'a>(lines: &'a [String], status: &str) -> Option<&'a st
 }
 
 /// Returns the line that a server has marked as fatal, before the few with which it ends after any such error. A server may also
-/// mark each refused client, so a line that says more about an error is preferred.
+/// mark each refused client, so a line that says more about an error is preferred. A server without such a mark may end with a bare
+/// `Aborting`, and its first error before that is then the cause of the others.
 pub(crate) fn fatal_error(lines: &[String]) -> Option<&str> {
     let fatal = Vec::from_iter(spoken(lines).rev().take(SHUTDOWN_LINES).filter(|line| is_fatal(line)));
     let explained = fatal.iter().find(|line| error_words(line).len() > 1);
-    explained.or(fatal.last()).map(|line| line.as_str())
+    let errors = Vec::from_iter(spoken(lines).rev().take(SHUTDOWN_LINES).filter(|line| has_error_level(line)));
+    let first_error = errors.last().filter(|_| errors.len() > 1 && is_bare(errors[0]));
+    explained.or(fatal.last()).or(first_error).map(|line| line.as_str())
+}
+
+fn has_error_level(line: &str) -> bool {
+    line.contains("ERROR") || line.contains("[error]")
+}
+
+/// Returns whether a line says only that something has failed, after its time and its tags in brackets.
+fn is_bare(line: &str) -> bool {
+    let message = line.rsplit_once(']').map_or(line, |(_, message)| message);
+    let words = message.split(|letter: char| !letter.is_alphabetic()).filter(|word| word.len() > 1);
+    words.count() <= error_words(message).len()
 }
 
 /// Returns the line after a fatal one, if it continues that message.

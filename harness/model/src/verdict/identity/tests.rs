@@ -55,6 +55,19 @@ fn the_fatal_line_before_a_usual_last_error_tells_two_ends_apart() {
 }
 
 #[test]
+fn the_first_error_before_a_bare_last_one_tells_two_ends_apart() {
+    let last = "2027-01-05T10:00:00Z 0 [ERROR] [MY-010119] [Server] Aborting";
+    let with = |cause: &str| ended("exit status: 1", &format!("[ERROR] {cause}\n[ERROR] no storage engine\n{last}"));
+    assert!(!with("the log is too small").covers(&with("the address is in use")));
+    assert!(
+        ended("exit status: 1", last).covers(&with("the log is too small")),
+        "a stored entry has only the last error"
+    );
+    let telling = |before: &str| ended("exit status: 1", &format!("[ERROR] {before}\n[ERROR] cannot read the log"));
+    assert_eq!(telling("a client has left"), telling("a peer is silent"));
+}
+
+#[test]
 fn each_status_of_http_is_another_bug_and_a_stored_entry_without_it_is_any_of_them() {
     let with = |status: &str| ended("exit status: 22", &format!("(22) The requested URL returned error: {status}"));
     assert!(with("404").covers(&with("404")) && !with("404").covers(&with("500")));
