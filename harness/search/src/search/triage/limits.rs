@@ -77,8 +77,9 @@ impl Search<'_> {
         // No load explains a cluster or a node that does not come back after it.
         let (limits, excused): (Vec<_>, Vec<_>) =
             limits.into_iter().partition(|limit| is_bearable || limit.symptom.is_of_recovery());
-        shown.limit =
-            excused.first().map(|limit| (Undecided::Overloaded, limit.summary.clone())).or(shown.limit.take());
+        // Such a failure explains the outage, too.
+        let overload = excused.first().filter(|_| limits.is_empty());
+        shown.limit = overload.map(|limit| (Undecided::Overloaded, limit.summary.clone())).or(shown.limit.take());
         let (known, limits): (Vec<_>, Vec<_>) = limits.into_iter().partition(|limit| self.is_known(limit));
         shown.add_findings(&known, &[], &self.accepted);
         self.note(known, run)?;
