@@ -100,8 +100,12 @@ fn system(
                     .await;
             }
             if !deterministic {
-                let carry_out = async |test, faults| Program { shows_tests: false }.run(test, faults, stop).await.ok();
-                doctor::advice(&test, &*system, &run, carry_out).await.iter().for_each(|line| print(line));
+                let carry_out =
+                    async |test, faults| Program { shows_tests: false }.run(test, faults, stop.clone()).await.ok();
+                doctor::advice(&test, &*system, &run, &carry_out).await.iter().for_each(|line| print(line));
+                if !is_wrong.get() {
+                    doctor::slow_starts(&test, &*system, &run, &carry_out).await.iter().for_each(|line| print(line));
+                }
             }
             if !is_wrong.get() {
                 let (line, is_mistake) =

@@ -173,6 +173,15 @@ fn doctor_suggests_a_dependency_and_bears_a_long_driver() {
 
 #[test]
 #[ignore = "needs a sandbox and Python"]
+fn doctor_names_a_driver_that_spends_most_of_its_time_before_its_first_connection() {
+    let server = "node = { command = ['python3', '-m', 'http.server'], ready = 'tcp:8000' }\ntest.nodes = 1";
+    let doctor = |driver| machine(server, &[("serial_driver_a", driver)]).run("doctor --system system.toml", 0);
+    assert_has(&doctor("bash -c 'sleep 2; : </dev/tcp/n1/8000'"), &["serial_driver_a needs", "first connection"]);
+    assert!(!doctor("bash -c ': </dev/tcp/n1/8000; sleep 2'").contains("first connection"));
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
 fn a_dependency_keeps_its_files_and_a_worker_is_left_waiting() {
     let scripts =
         [("singleton_driver_a", "connect; ask ADD"), ("eventually_a", "connect; ask COUNT ADD; [ $REPLY = 1 ]")];

@@ -8,10 +8,12 @@ mod operations;
 mod resource;
 mod roles;
 mod simulator;
+mod slow_start;
 mod system;
 
 pub use determinism::determinism;
 pub use roles::advice;
+pub use slow_start::slow_starts;
 pub use system::examine;
 
 use crate::{
