@@ -183,7 +183,8 @@ serve(lambda request: {'type': 'error', 'code': 11} if is_broken else answer(req
     let search = "search --system system.toml --workload set --nemesis kill,pause --rate 10 --recovery 2s";
     system.run(&format!("{search} {REPEATABLE} --trials 8"), 3);
     let finding = &state(system.folder())["findings"][0];
-    assert!(finding["faults"].as_u64() <= Some(3) && finding["replays"]["shown"] == 1, "{finding}");
+    // A kill may hit a start before the server has counted it.
+    assert!(finding["faults"].as_u64() <= Some(4) && finding["replays"]["shown"] == 1, "{finding}");
     assert_outage_replays(&system);
     assert_eq!(finding["saved_tests"][0]["is_reliable"], true, "{finding}");
 }

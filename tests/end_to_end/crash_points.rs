@@ -239,6 +239,26 @@ fn one_chosen_call_fails_and_the_program_goes_on() {
 
 #[test]
 #[ignore = "needs a sandbox and Python"]
+fn one_trial_of_a_correct_server_has_crashes_at_several_points() {
+    let system = super::search::single(
+        "answer = on_disk()
+def noting(request):
+    with open(DATA + '/new', 'w') as file: file.write('x')
+    os.rename(DATA + '/new', DATA + '/last')
+    return answer(request)
+serve(noting)",
+    );
+    let options = "--workload set --nemesis kill,power --sources crash-loops";
+    let is_complete = |state: &Value| points(state).iter().all(|it| it["kills"] != 0 || it["power_failures"] != 0);
+    search_without_finding(&system, options, is_complete);
+    let state = state(system.folder());
+    let crashes =
+        points(&state).iter().map(|it| it["kills"].as_u64().unwrap() + it["power_failures"].as_u64().unwrap());
+    assert!(Some(crashes.sum()) > state["sources"]["crash-loops"]["trials"].as_u64(), "{:?}", points(&state));
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
 fn a_server_is_struck_between_two_file_operations_that_follow_each_other_at_once() {
     // Now and then, the store replaces its log by a copy. It deletes the old one first.
     let system = super::search::single(
@@ -254,6 +274,10 @@ serve(compacting)",
     );
     let search = format!("{SEARCH} --workload set --nemesis kill --trials 100 --fail-fast");
     system.run(&format!("{search} --sources crash-loops --out loops"), 1);
+    // The context of a point would not survive a new build of the server.
+    let saved = "loops/search/findings/1/test.toml";
+    assert!(!fs::read_to_string(system.folder().join(saved)).unwrap().contains("at_point"));
+    system.run(&format!("test --schedule {saved} --out loops"), 1);
     system.run(&format!("{search} --sources crash-points"), 1);
     let is_hit = |it: &Value| it["point"]["call"] == "rename" && it["point"]["file"] == "log" && it["kills"] == 1;
     let state = state(system.folder());

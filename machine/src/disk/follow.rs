@@ -8,7 +8,8 @@ use std::{
 };
 
 pub struct Follower {
-    pub see: Box<dyn Fn(&SeenCall<'_>) + Send + Sync>,
+    /// Returns the context of the call: a number that tells it from other calls of its sort on such files.
+    pub see: Box<dyn Fn(&SeenCall<'_>) -> u32 + Send + Sync>,
     /// Whether it calls [`SeenCall::save`].
     pub saves: bool,
 }

@@ -274,7 +274,8 @@ impl Server {
         {
             let can_be_short = first_part(self.demand(change).written()).is_some();
             let (mounted, numbers) = (&self.path, &self.files);
-            (follower.see)(&SeenCall { call, path, stack, can_be_short, file, volume, mounted, numbers });
+            let context = (follower.see)(&SeenCall { call, path, stack, can_be_short, file, volume, mounted, numbers });
+            volume.watch.note_context(context);
         }
     }
 

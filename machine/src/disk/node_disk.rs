@@ -337,7 +337,19 @@ impl NodeDisk {
     /// Holds a call before it takes effect, as [`NodeDisk::hold_at`] does.
     #[doc(hidden)]
     pub fn hold_before(&self, call: FileCall, file: &str, times: u64) -> oneshot::Receiver<Hold> {
-        let held = self.parts.volume.watch.hold_at(call, false, file.to_owned(), times);
+        self.hold_before_in(None, call, file, times)
+    }
+
+    /// As [`NodeDisk::hold_before`], but only the calls count to which the follower gives this context.
+    #[doc(hidden)]
+    pub fn hold_before_in(
+        &self,
+        context: Option<u32>,
+        call: FileCall,
+        file: &str,
+        times: u64,
+    ) -> oneshot::Receiver<Hold> {
+        let held = self.parts.volume.watch.hold_in(context, (call, false, file.to_owned()), times);
         if call == FileCall::Write {
             self.ask_before_writes();
         }

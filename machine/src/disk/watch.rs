@@ -30,9 +30,16 @@ pub struct FileEvent {
 /// A file operation that does not go on until this is dropped.
 pub struct Hold {
     release: mpsc::Sender<Release>,
+    number: u64,
 }
 
 impl Hold {
+    /// Returns the number of this operation among those of its sort on such files since it was awaited, in any context.
+    #[doc(hidden)]
+    pub fn number(&self) -> u64 {
+        self.number
+    }
+
     /// Lets the operation fail without an effect, unless it has happened already.
     #[doc(hidden)]
     pub fn fail(self, error: Errno) {
@@ -61,6 +68,8 @@ pub(super) struct Watch(Mutex<State>);
 #[derive(Default)]
 struct State {
     traps: Vec<Trap>,
+    /// The context of the present operation. Without a follower, it is unknown, and fits each trap.
+    context: Option<u32>,
     /// The operations since the last request for them; `None` before the first request.
     seen: Option<BTreeMap<(DiskAction, String), u64>>,
 }
@@ -69,8 +78,11 @@ struct Trap {
     call: FileCall,
     is_done: bool,
     file: String,
+    context: Option<u32>,
     /// How many more times the event has to happen.
     times: u64,
+    /// How often it has happened in any context.
+    passed: u64,
     waiter: oneshot::Sender<Hold>,
 }
 
@@ -85,9 +97,24 @@ impl Watch {
     /// Holds the operation in which an event happens for the last of so many times. The receiver gets an error if that
     /// operation fails.
     pub fn hold_at(&self, call: FileCall, is_done: bool, file: String, times: u64) -> oneshot::Receiver<Hold> {
-        let (waiter, held) = oneshot::channel();
-        lock(&self.0).traps.push(Trap { call, is_done, file, times: times.max(1), waiter });
+        self.hold_in(None, (call, is_done, file), times)
+    }
+
+    /// As [`Watch::hold_at`], but only the operations with this context count.
+    pub fn hold_in(
+        &self,
+        context: Option<u32>,
+        event: (FileCall, bool, String),
+        times: u64,
+    ) -> oneshot::Receiver<Hold> {
+        let ((call, is_done, file), (waiter, held)) = (event, oneshot::channel());
+        lock(&self.0).traps.push(Trap { call, is_done, file, context, times: times.max(1), passed: 0, waiter });
         held
+    }
+
+    /// Notes the context of the operation that is counted next.
+    pub fn note_context(&self, context: u32) {
+        lock(&self.0).context = Some(context);
     }
 
     pub fn awaits_write(&self) -> bool {
@@ -113,8 +140,12 @@ impl Watch {
         if let Some((action, seen)) = action.zip(state.seen.as_mut().filter(|seen| seen.len() < SEEN_MAX)) {
             seen.entry((action, pattern_of(&path))).or_insert_with(monotonic_ns);
         }
+        let context = state.context;
         let is_reached = |trap: &mut Trap| {
-            trap.times -= u64::from(trap.call == call && is_meant(&trap.file, &path));
+            if trap.call == call && is_meant(&trap.file, &path) {
+                trap.passed += 1;
+                trap.times -= u64::from(trap.context.zip(context).is_none_or(|(wanted, present)| wanted == present));
+            }
             trap.times == 0
         };
         let traps: Vec<Trap> = state.traps.extract_if(.., is_reached).collect();
@@ -127,7 +158,7 @@ impl Reached {
     pub fn hold(&mut self, is_done: bool, is_killed: fn(u32) -> bool) -> Release {
         let (release, released) = mpsc::channel();
         for trap in self.traps.extract_if(.., |trap| trap.is_done == is_done) {
-            let _gone = trap.waiter.send(Hold { release: release.clone() });
+            let _gone = trap.waiter.send(Hold { release: release.clone(), number: trap.passed });
         }
         drop(release);
         // A killed process ends only when its call has an answer.

@@ -2,7 +2,8 @@
 
 use crate::text::count;
 use maud::{Markup, html};
-use whitewater_search::search::{Points, State};
+use std::collections::BTreeMap;
+use whitewater_search::search::{Points, State, Tally};
 
 /// Fewer tries do not show the speed of a share.
 const TRIED_MIN: usize = 3;
@@ -28,6 +29,12 @@ impl Share {
         Share { name, tried, all, open: all - tried }
     }
 
+    fn of_tallies(name: &'static str, tallies: &BTreeMap<String, Tally>) -> Share {
+        let tried = tallies.values().filter(|tally| tally.worked > 0).count();
+        let open = tallies.values().filter(|tally| tally.worked == 0 && !tally.is_hopeless()).count();
+        Share { name, tried, all: tallies.len(), open }
+    }
+
     fn words(&self) -> String {
         let percent = 100 * self.tried / self.all;
         format!("{} of {} {} ({percent} %)", count(self.tried as u64), count(self.all as u64), self.name)
@@ -37,7 +44,6 @@ impl Share {
 impl Progress {
     pub fn of(state: &State) -> Progress {
         let coverage = &state.coverage;
-        let faults = || coverage.faults.values();
         let of_points = |name, points: &Points| {
             Share::new(name, points.rows().filter(|row| row.is_tried()).count(), points.rows().len())
         };
@@ -46,10 +52,8 @@ impl Progress {
         let none = Points::default();
         let features = &coverage.features;
         let mut shares = vec![
-            Share {
-                open: faults().filter(|tally| tally.worked == 0 && !tally.is_hopeless()).count(),
-                ..Share::new("kinds of faults", faults().filter(|tally| tally.worked > 0).count(), faults().len())
-            },
+            Share::of_tallies("plain faults of roles", &coverage.plain_faults),
+            Share::of_tallies("kinds of faults", &coverage.faults),
             of_points("crash points", if ruled_out.is_some() { &none } else { &coverage.points }),
             Share::new(
                 "pairs of features",

@@ -16,7 +16,7 @@ use crate::{
 };
 use omissions::Omissions;
 use reports::wrap::beside;
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, mem};
 use whitewater_engine::{
     nemesis::{PlannedFault, Targets},
     simulation::{Record, have_same_history, pack::Manifest},
@@ -33,7 +33,7 @@ use whitewater_model::{
 use whitewater_plan::recorded::Recorded;
 use whitewater_search::{
     series::{Keep, Outcome, Proposal, Series},
-    shrink::RECOVERY,
+    shrink::{RECOVERY, by_call_numbers},
 };
 
 /// A changed program makes another run, which may miss the violation by chance. So many other seeds are tried then.
@@ -179,8 +179,20 @@ fn try_other_seeds(
 ) -> Result<Exit, Failure> {
     eprintln!("a change also shifts the timing, so trying {OTHER_SEEDS} other seeds; Ctrl-C stops that");
     let (mut exits, mut is_back, mut tried) = (Vec::new(), false, 0);
+    // A new build has other crash points, so every second run counts calls instead, at first with the seed of the failure.
+    let mut other_plan = proposal
+        .faults
+        .iter()
+        .any(PlannedFault::awaits_point)
+        .then(|| by_call_numbers(&proposal.faults, &before.results.faults));
     while !is_back && tried < OTHER_SEEDS && !series.is_interrupted() {
-        (proposal.test.seed, tried) = (proposal.test.seed.wrapping_add(1), tried + 1);
+        if let Some(plan) = &mut other_plan {
+            mem::swap(plan, &mut proposal.faults);
+        }
+        if tried > 0 || other_plan.is_none() {
+            proposal.test.seed = proposal.test.seed.wrapping_add(1);
+        }
+        tried += 1;
         series.run_all(vec![proposal.clone()], &mut |outcome| {
             exits.push(outcome.exit);
             omissions.note(outcome.exit, outcome.judged()?);

@@ -42,6 +42,7 @@ pub(crate) use plan::call::has_stopped_drivers;
 pub use plan::{
     call::{AwaitedCall, is_turn_of_short_write},
     cue::Cue,
+    point::has_hit_point,
     role::ACTION,
     schedule::earliest,
 };

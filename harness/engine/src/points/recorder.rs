@@ -119,8 +119,9 @@ impl Recorder {
 }
 
 impl State {
-    fn add(&mut self, node: &str, seen: &SeenCall<'_>) {
-        let Some(epoch) = self.epoch else { return };
+    /// Returns the context of the call, or 0 while nothing is recorded.
+    fn add(&mut self, node: &str, seen: &SeenCall<'_>) -> u32 {
+        let Some(epoch) = self.epoch else { return 0 };
         let time = monotonic_ns().saturating_sub(epoch);
         let calls = self.nodes.entry(node.to_owned()).or_default();
         let point = calls.add(time, seen);
@@ -142,6 +143,7 @@ impl State {
                 hash(&format!("{folded:?} {:?} {} {}", seen.unsynced_sorts(), self.is_creating, walk.runs_drivers));
             self.save_if_due(node, &point, case, seen);
         }
+        point.context
     }
 
     fn save_if_due(&mut self, node: &str, point: &FilePoint, case: u32, seen: &SeenCall<'_>) {

@@ -139,15 +139,20 @@ pub(super) fn fail_over_in(Proposal { test, faults: plan, .. }: &Proposal, outco
     Some(Duration::from_millis(time / 1_000_000).clamp(test.fail_over() / 10, test.fail_over()))
 }
 
+/// Returns the longest time from the restart of a node to its first answer.
+pub(super) fn restart_in(outcome: &Outcome) -> Option<Duration> {
+    let numbers = outcome.results.iter().flat_map(|it| &it.faults).flat_map(|fault| &fault.evidence.numbers);
+    let restarts = numbers.filter(|(name, _)| name.ends_with(ANSWERING_AFTER));
+    restarts.map(|(_, ms)| Duration::from_millis(*ms)).max()
+}
+
 impl Measured {
     pub fn of(proposal: &Proposal, outcome: &Outcome, took: Duration) -> Measured {
         let mut ends = success_times(outcome);
         ends.retain(|end| *end <= outcome.duration);
         ends.push(outcome.duration);
         let longest_gap = Duration::from_nanos(ends.windows(2).map(|pair| pair[1] - pair[0]).max().unwrap_or(0));
-        let numbers = outcome.results.iter().flat_map(|it| &it.faults).flat_map(|fault| &fault.evidence.numbers);
-        let restarts = numbers.filter(|(name, _)| name.ends_with(ANSWERING_AFTER));
-        let restart = restarts.map(|(_, ms)| Duration::from_millis(*ms)).max();
+        let restart = restart_in(outcome);
         let overhead = took.saturating_sub(Duration::from_nanos(outcome.duration));
         let shows_leader = outcome.results.iter().filter_map(|it| it.checkers.get(raft_messages::NAME)).any(is_judged);
         let fail_over = fail_over_in(proposal, outcome);
@@ -199,7 +204,7 @@ impl Search<'_> {
         is_bearable: bool,
     ) -> Result<Option<Measured>, Failure> {
         self.calibration.planned = Some((trial, Task::Measure { is_bearable }));
-        series.run(self)?;
+        self.run_trials(series)?;
         Ok(self.calibration.measured.take().filter(|_| !self.is_ended()))
     }
 

@@ -4,6 +4,7 @@
 use super::{
     Trial,
     draw::{Chance, Draw, Rng},
+    sources::Order,
     starts::Starts,
 };
 use crate::{
@@ -32,6 +33,9 @@ pub(super) struct Corpus {
     pub messages: Targets<Sending>,
     #[serde(default)]
     pub starts: Starts,
+    /// The targets of `points`. Two sources try them.
+    #[serde(default)]
+    pub point_order: Order,
 }
 
 /// The hits of each target, by its name.
@@ -84,6 +88,10 @@ impl Corpus {
         hit
     }
 
+    pub fn trial(&self, number: u64) -> Option<&Trial> {
+        self.trials.get(&number)
+    }
+
     /// Returns the trial of a hit with the faults of which its runner knew by then.
     pub fn prefix<T>(&self, hit: &Hit<T>) -> Option<Trial> {
         let trial = self.trials.get(&hit.trial)?;
@@ -106,6 +114,10 @@ impl<T: Clone> Targets<T> {
 
     pub fn iter(&self) -> impl Iterator<Item = (&String, &T)> {
         self.0.iter().filter_map(|(name, hits)| Some((name, &hits.first()?.detail)))
+    }
+
+    pub fn hits(&self, name: &str) -> &[Hit<T>] {
+        self.0.get(name).map_or(&[], Vec::as_slice)
     }
 
     pub fn add(&mut self, name: String, new: Hit<T>, rng: &mut Rng) {

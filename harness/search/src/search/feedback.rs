@@ -1,8 +1,15 @@
 //! Lets the sources learn from a trial, and counts it for the source that has proposed it.
 
 use super::{
-    Search, Trial, calibration::fail_over_in, checked::Checked, cost::Cost, judge::Judged, scheduler::Open,
-    sources::Ended, task::Task, worlds::record,
+    Search, Trial,
+    calibration::{fail_over_in, restart_in, success_times},
+    checked::Checked,
+    cost::Cost,
+    judge::Judged,
+    scheduler::Open,
+    sources::Ended,
+    task::Task,
+    worlds::record,
 };
 use crate::{
     exit::Failure,
@@ -118,9 +125,14 @@ impl Search<'_> {
             profile.fail_over = Span(time);
             profile.is_measured = true;
         }
+        if let Some(profile) = self.state.profile.as_mut().filter(|profile| profile.restart.is_none() && is_usual) {
+            profile.restart = restart_in(outcome).map(Span);
+        }
         // The last lines of a node that has crashed would lead later trials to the same crash.
         let events: Vec<Sighting> =
             if judged.has_crash { Vec::new() } else { read_json(&run.events()).unwrap_or_default() };
+        let has_points = !recording.passings.is_empty() || !recording.sendings.is_empty();
+        let successes = if has_points { success_times(outcome) } else { Vec::new() };
         let is_repeatable = judged.is_clean && test.pacing.is_none() && !trial.pauses_threads();
         let ended = Ended {
             space,
@@ -131,6 +143,7 @@ impl Search<'_> {
             outcome,
             checked,
             events: &events,
+            successes: &successes,
             recording,
             observations: &observations,
             cost: if test.deterministic { cost.cpu } else { cost.wall },

@@ -10,7 +10,7 @@ use super::{
     jobs::Jobs,
     judge::Stop,
     state::{Checkpoint, Gap},
-    strategy::Running,
+    strategy::{Running, Unjudged},
     triage::{Triage, rehearsal, saved},
     variants::whole_seconds,
 };
@@ -31,6 +31,7 @@ const LOCK_WAIT: Duration = Duration::from_secs(5);
 /// A busy machine cannot cause a violation, and a missed limit is replayed alone. So trials may use all processors. Most
 /// need less of them than the first one, by whose cost this share counts.
 const PROCESSOR_SHARE: f64 = 4.0;
+/// Real trials mostly wait. Each CPU of a larger machine still gets one.
 const JOBS_MAX: usize = 32;
 
 /// The program in which a search runs.
@@ -66,6 +67,9 @@ pub struct Search<'a> {
     pub(super) functions: Functions,
     /// The trials that run, by their folder.
     pub(super) running: BTreeMap<PathBuf, Running>,
+    /// The starts of the runs of a comparison, by their folder.
+    pub(super) comparing: BTreeMap<PathBuf, Instant>,
+    pub(super) unjudged: Vec<Unjudged>,
     pub(super) last_line: Instant,
     /// Whether a trial of a source has begun, and the least time of those that were proposed.
     pub(super) has_drawn: bool,
@@ -105,6 +109,8 @@ impl<'a> Search<'a> {
             triage: Triage::default(),
             branches: Branches::default(),
             running: BTreeMap::new(),
+            comparing: BTreeMap::new(),
+            unjudged: Vec::new(),
             last_line: Instant::now(),
             has_drawn: false,
             cheapest: None,
@@ -118,7 +124,7 @@ impl<'a> Search<'a> {
     /// If a trial cannot be planned, or a file cannot be written.
     pub fn run(&mut self, series: &mut Series) -> Result<(), Failure> {
         (series.keep, series.is_verbose) = (Keep::All, false);
-        (series.processor_share, series.jobs_max) = (PROCESSOR_SHARE, JOBS_MAX);
+        (series.processor_share, series.jobs_max) = (PROCESSOR_SHARE, JOBS_MAX.max(threads()));
         self.branches.pool = series.checkpoints.are_on().then(|| series.checkpoints.clone());
         self.state.is_finished = false;
         self.state.counts_trials = self.budget.counts_trials();
@@ -143,6 +149,7 @@ impl<'a> Search<'a> {
         let state = &mut self.state;
         for space in &self.variants.spaces {
             space.kinds.iter().for_each(|kind| _ = state.coverage.faults.entry(kind.full_name()).or_default());
+            space.plain_faults().iter().for_each(|it| _ = state.coverage.plain_faults.entry(it.name()).or_default());
             space.workloads.iter().for_each(|name| _ = state.coverage.workloads.entry(name.clone()).or_default());
             if space.is_free("features") {
                 state.coverage.features.list(&space.profile.features);
@@ -192,7 +199,7 @@ impl<'a> Search<'a> {
     /// Measures the system in the world of the present variants, and runs trials there until the budget is spent.
     pub(super) fn explore(&mut self, series: &mut Series) -> Result<(), Failure> {
         self.list_choices();
-        series.jobs = self.jobs.chosen.or(self.is_simulating().then(|| threads().min(JOBS_MAX)));
+        series.jobs = self.jobs.chosen.or(self.is_simulating().then(threads));
         self.jobs.share = if series.jobs.is_some() { 1.0 } else { 0.5 };
         let is_simulated = self.is_simulating();
         let of_other_world = self.state.profile.take_if(|profile| profile.is_simulated != is_simulated);
@@ -205,7 +212,7 @@ impl<'a> Search<'a> {
             self.jobs.headroom = Headroom::default();
             self.save()?;
             series.jobs = Some(self.jobs_max());
-            series.run(self)?;
+            self.run_trials(series)?;
         }
         let has_run_out = !self.has_drawn && !self.budget.counts_trials() && !self.is_ended();
         let trial = self.cheapest.unwrap_or(self.variants.shortest_trial() + learning / 2);

@@ -70,7 +70,11 @@ impl Scheduler {
         let mut order = Vec::from_iter((0..self.slots.len()).filter(|at| is_enabled(self.slots[*at].entry.name)));
         order.sort_by_key(|at| {
             let slot = &self.slots[*at];
-            (draw.are_faults_due && !slot.source.has_faults(), self.next_debt(slot, draw.space))
+            (
+                !slot.source.goes_first(),
+                draw.are_faults_due && !slot.source.has_faults(),
+                self.next_debt(slot, draw.space),
+            )
         });
         let busy = Vec::from_iter(self.open.values().map(|open| open.trial.test.seed));
         for (turn, at) in order.iter().enumerate() {

@@ -5,6 +5,7 @@ use super::{
     branches::{ColdReplay, HeldBranch},
     budget::TRIAL_PARTS,
     calibration::Measured,
+    comparison::Comparison,
     cost::{Cost, Effort},
     draw::Draw,
     state::Gap,
@@ -15,12 +16,12 @@ use super::{
 use crate::{
     exit::Failure,
     nemesis::PlannedFault,
-    series::{Outcome, Proposal, Strategy},
+    series::{Outcome, Proposal, Series, Strategy},
     test::RunSpec,
     words::{count, duration_of, plural},
 };
 use std::{
-    fs,
+    fs, mem,
     time::{Duration, Instant},
 };
 
@@ -48,6 +49,14 @@ pub(super) struct Running {
     pub expected: Duration,
     /// Known only at the end of a simulation.
     cpu: Option<Duration>,
+}
+
+/// A trial that has ended, and may have to wait for a comparison with real runs.
+pub(super) struct Unjudged {
+    task: Task,
+    proposal: Proposal,
+    outcome: Outcome,
+    cost: Cost,
 }
 
 impl Running {
@@ -235,6 +244,39 @@ impl Search<'_> {
         self.hold_back(task, trial, outcome, cost)
     }
 
+    /// Runs trials until there are no more, and judges those that an interruption has left waiting.
+    pub(super) fn run_trials(&mut self, series: &mut Series) -> Result<(), Failure> {
+        series.run(self)?;
+        self.judge_ended()
+    }
+
+    /// Judges the trials that wait for no comparison, in the order of their ends.
+    fn judge_ended(&mut self) -> Result<(), Failure> {
+        for trial in mem::take(&mut self.unjudged) {
+            if self.awaits_comparison(&trial.task, &trial.proposal, &trial.outcome) {
+                self.unjudged.push(trial);
+            } else {
+                self.judge_trial(trial)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn judge_trial(&mut self, Unjudged { task, proposal, outcome, cost }: Unjudged) -> Result<(), Failure> {
+        let outcome = &self.excused_unless(task.needs_fault(&outcome), &proposal, &outcome)?;
+        // The end of a trial deletes its history.
+        self.calibration.measured = self.state.profile.is_none().then(|| Measured::of(&proposal, outcome, cost.wall));
+        let end = self.end_trial(task, &proposal, outcome, cost)?;
+        self.delete_dropped()?;
+        self.check_service(outcome, &end);
+        let is_line_due = self.last_line.elapsed() >= PROGRESS;
+        if is_line_due {
+            self.show_progress();
+        }
+        // The corpus can be large, so it is saved after each trial only if a killed search has to go on exactly.
+        if is_line_due || self.budget.counts_trials() { self.save_all() } else { Ok(()) }
+    }
+
     fn show_progress(&mut self) {
         self.last_line = Instant::now();
         let state = &self.state;
@@ -243,8 +285,9 @@ impl Search<'_> {
             None => duration_of(Duration::from_secs((self.budget.left() + self.budget.reserved).as_secs())),
         };
         let (trials, findings) = (count(state.trials), plural(state.findings.len() as u64, "finding", "findings"));
-        let situations = state.coverage.discoveries().len();
-        self.say(&format!("{trials} trials · {situations} situations · {findings} · {left} left"));
+        let lists = state.coverage.lists().into_iter().filter(|(_, tried, all)| tried < all);
+        let lists = String::from_iter(lists.map(|(name, tried, all)| format!(" · {tried}/{all} {name}")));
+        self.say(&format!("{trials} trials{lists} · {findings} · {left} left"));
     }
 }
 
@@ -252,6 +295,11 @@ impl Strategy for Search<'_> {
     type Error = Failure;
 
     fn propose(&mut self) -> Result<Option<Proposal>, Failure> {
+        let is_ended = self.is_ended();
+        if let Some(run) = self.comparison.as_mut().filter(|_| !is_ended).and_then(Comparison::next_run) {
+            self.comparing.insert(run.test.out.clone(), Instant::now());
+            return Ok(Some(run));
+        }
         if let Some(ColdReplay { trial, task, branch }) = self.next_cold_replay()? {
             return Ok(Some(self.begin(trial, task, Some(branch))));
         }
@@ -277,6 +325,11 @@ impl Strategy for Search<'_> {
     }
 
     fn observe(&mut self, proposal: &Proposal, outcome: &Outcome) -> Result<(), Failure> {
+        if let Some(start) = self.comparing.remove(&proposal.test.out) {
+            self.budget.triage += start.elapsed().div_f64(self.used_jobs());
+            self.observe_comparison(proposal, outcome)?;
+            return self.judge_ended();
+        }
         let running = self.running.remove(&proposal.test.out).expect("it was proposed");
         let took = running.start.elapsed();
         let cost = Cost { wall: took, cpu: running.cpu.unwrap_or_default() };
@@ -287,20 +340,8 @@ impl Strategy for Search<'_> {
         if task.is_drawn() && outcome.is_interrupted() && !self.is_ended() && !self.budget.left().is_zero() {
             self.state.gaps.add(Gap::CutShort, 1);
         }
-        let comparing = Instant::now();
-        let outcome = &self.excused_unless(task.needs_fault(outcome), proposal, outcome)?;
-        self.budget.triage += comparing.elapsed().div_f64(self.used_jobs());
-        // The end of a trial deletes its history.
-        self.calibration.measured = self.state.profile.is_none().then(|| Measured::of(proposal, outcome, took));
-        let end = self.end_trial(task, proposal, outcome, cost)?;
-        self.delete_dropped()?;
-        self.check_service(outcome, &end);
-        let is_line_due = self.last_line.elapsed() >= PROGRESS;
-        if is_line_due {
-            self.show_progress();
-        }
-        // The corpus can be large, so it is saved after each trial only if a killed search has to go on exactly.
-        if is_line_due || self.budget.counts_trials() { self.save_all() } else { Ok(()) }
+        self.unjudged.push(Unjudged { task, proposal: proposal.clone(), outcome: outcome.clone(), cost });
+        self.judge_ended()
     }
 
     fn deadline(&self, proposal: &Proposal) -> Option<Instant> {

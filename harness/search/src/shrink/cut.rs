@@ -2,7 +2,10 @@
 //!
 //! A part has whole nemeses, whole episodes or neighbouring faults. The parts that remove the most come first.
 
-use crate::nemesis::{Family, PlannedFault, Round, Wait, earliest};
+use crate::{
+    history::Fault,
+    nemesis::{Family, PlannedFault, Round, Wait, earliest},
+};
 use std::{collections::BTreeSet, iter::successors, time::Duration};
 
 /// With so few nemeses, a single one is likely to be enough.
@@ -106,6 +109,13 @@ pub fn retained(faults: &[PlannedFault], is_kept: impl Fn(usize) -> bool) -> Vec
         fault
     });
     PlannedFault::number(kept.collect())
+}
+
+/// Returns a plan for another build of the programs. Its faults wait for the numbers of the calls that they have hit in a run
+/// with these `faults`, and not for crash points.
+pub fn by_call_numbers(plan: &[PlannedFault], faults: &[Fault]) -> Vec<PlannedFault> {
+    let reached = retained(plan, |position| plan[position].by_call_number(faults).is_some());
+    reached.iter().filter_map(|fault| fault.by_call_number(faults)).collect()
 }
 
 /// Returns the faults that can begin before this time.

@@ -42,6 +42,8 @@ mod trial;
 mod trials;
 
 pub use crate::symptom::{RECOVERY, Symptom};
+#[doc(hidden)]
+pub use cut::by_call_numbers;
 pub use features::NeededFeatures;
 pub use needed::NeededFaults;
 pub use pause_trials::Controls;

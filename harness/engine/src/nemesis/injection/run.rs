@@ -10,7 +10,7 @@ use crate::{
     cluster::Cluster,
     future::join_all,
     history::{Effect, Fault},
-    nemesis::has_stopped_drivers,
+    nemesis::{has_stopped_drivers, plan::point::CALL_NUMBER},
     world::OwnEnd,
 };
 use futures_util::{FutureExt as _, StreamExt as _, stream};
@@ -24,7 +24,7 @@ use tokio::sync::{Mutex, mpsc, watch};
 /// How often to check whether a node is back, or whether a condition is met.
 pub(crate) const POLL_NS: u64 = 20_000_000;
 /// How long a file operation waits for the fault that it has started. Some faults, such as a pause, begin only after it.
-const HOLD_MAX: Duration = Duration::from_millis(100);
+pub(in crate::nemesis) const HOLD_MAX: Duration = Duration::from_millis(100);
 
 /// A receiver of notifications about the faults of a run. Its methods must return quickly, because they are called from
 /// the task that runs all faults.
@@ -190,6 +190,9 @@ impl<'a> NemesisContext<'a> {
             return Err("a command had asked for a time without faults".to_owned());
         } else if activity.later_seed.get().is_some() {
             return Err("the run went on with another seed, and without new faults".to_owned());
+        }
+        if let Some(hold) = hold.as_ref().filter(|_| planned.awaits_point()) {
+            fault.parameters.insert(CALL_NUMBER.to_owned(), hold.number().into());
         }
         let mut trap = None;
         if planned.awaits_message() {

@@ -12,6 +12,7 @@ use crate::{
         Occurrences,
         trace::{TraceEvent, TraceEventKind},
     },
+    nemesis::{EPISODE, plan::point::AwaitedPoint},
     pattern::occurs,
 };
 use futures_util::future::{OptionFuture, select_all};
@@ -60,15 +61,49 @@ impl NemesisContext<'_> {
             };
             planned.end_ns += self.now().saturating_sub(planned.start_ns);
         }
+        if let Some(awaited) = planned.awaited_point()?.filter(|_| has_come) {
+            drop(hold);
+            let (node, held) = tokio::select! {
+                biased;
+                () = self.stopped() => return Err(format!("the workload was over before that {}", awaited.point)),
+                reached = self.await_point(&planned, &awaited) => reached,
+            };
+            let now = self.now();
+            (planned.start_ns, planned.end_ns) = (now, now + planned.end_ns - planned.start_ns);
+            planned.nodes = vec![node];
+            planned.parameters.remove(EPISODE.name);
+            hold = held;
+        }
         has_come.then_some((planned, hold)).ok_or_else(|| "the workload ended before the fault began".to_owned())
     }
 
-    /// Waits until one of the nodes of a fault, or any if it names none, is about to write a file for the last of so many times.
-    async fn await_write(&self, planned: &PlannedFault, file: &str, times: u64) -> Option<Hold> {
+    /// Returns the nodes of a fault, or those of the first role if it names none.
+    async fn awaited_nodes(&self, planned: &PlannedFault) -> Vec<String> {
         let mut nodes = if planned.nodes.is_empty() { self.cluster.test().first_nodes() } else { Vec::new() };
         for node in &planned.nodes {
             nodes.push(self.resolve(planned, node).await);
         }
+        nodes
+    }
+
+    /// Returns the first of the nodes of a fault that comes to its point.
+    async fn await_point(&self, planned: &PlannedFault, awaited: &AwaitedPoint) -> (String, Option<Hold>) {
+        let AwaitedPoint { point, times } = awaited;
+        let mut nodes = self.awaited_nodes(planned).await;
+        nodes.retain(|node| self.cluster.disk(node).is_some());
+        let disks = nodes.iter().filter_map(|node| self.cluster.disk(node));
+        let calls =
+            Vec::from_iter(disks.map(|it| it.hold_before_in(Some(point.context), point.call, &point.file, *times)));
+        if calls.is_empty() {
+            return pending().await;
+        }
+        let (hold, position, _) = select_all(calls).await;
+        (nodes.swap_remove(position), hold.ok())
+    }
+
+    /// Waits until one of the nodes of a fault is about to write a file for the last of so many times.
+    async fn await_write(&self, planned: &PlannedFault, file: &str, times: u64) -> Option<Hold> {
+        let nodes = self.awaited_nodes(planned).await;
         let disks = nodes.iter().filter_map(|node| self.cluster.disk(node));
         let writes = Vec::from_iter(disks.map(|disk| disk.hold_before(FileCall::Write, file, times)));
         if writes.is_empty() { pending().await } else { select_all(writes).await.0.ok() }

@@ -151,6 +151,7 @@ impl PlannedFault {
     pub fn awaits_node(&self) -> bool {
         self.when.iter().any(|wait| wait.event().is_some())
             || self.awaited_write().is_some()
+            || self.awaits_point()
             || self.awaits_message()
             || self.kind.traits.at_call == Some(AtCall::Error)
     }

@@ -6,6 +6,7 @@ pub(super) mod cue;
 pub(super) mod draw;
 pub(super) mod event;
 pub(super) mod message;
+pub(super) mod point;
 pub(super) mod role;
 pub(super) mod round;
 pub(super) mod schedule;

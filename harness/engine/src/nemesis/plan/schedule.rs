@@ -6,6 +6,7 @@ use super::{
     call::{BEFORE_WRITE, LATER_DRIVERS},
     contract::breach,
     message::AT_MESSAGE,
+    point::AT_POINT,
     role::{ROLE, nodes_of_role},
     wait::one_or_more,
 };
@@ -21,7 +22,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use std::{collections::BTreeMap, time::Duration};
 
 /// The parameters that a fault of any kind can have.
-static GENERAL: [Parameter; 5] = [ROLE, EPISODE, BEFORE_WRITE, AT_MESSAGE, LATER_DRIVERS];
+static GENERAL: [Parameter; 6] = [ROLE, EPISODE, BEFORE_WRITE, AT_POINT, AT_MESSAGE, LATER_DRIVERS];
 
 /// The longest duration that a fault can have.
 const DURATION_MAX: Duration = Duration::from_secs(24 * 3600);
@@ -170,6 +171,7 @@ impl PlannedFault {
         let ends = self.links.iter().flat_map(|link| [link.from.as_str(), link.to.as_str()]);
         let ends = ends.filter(|end| *end != Link::CLIENTS || test.network != NetworkKind::Sandbox);
         self.awaited_message().map(|message| message?.check(test)).transpose()?;
+        self.awaited_point()?;
         for node in self.nodes.iter().map(String::as_str).chain(ends).chain(self.when.iter().filter_map(Wait::node)) {
             find_named("node", node, &names, String::as_str)?;
         }
@@ -194,7 +196,9 @@ impl PlannedFault {
 
     /// Returns whether the fault waits for a file operation, which only a disk that the harness serves can report.
     pub fn awaits_file(&self) -> bool {
-        self.when.iter().any(|wait| matches!(wait.event(), Some(Event::File(_)))) || self.awaited_write().is_some()
+        self.when.iter().any(|wait| matches!(wait.event(), Some(Event::File(_))))
+            || self.awaited_write().is_some()
+            || self.awaits_point()
     }
 
     /// Renumbers the faults of a plan from 0 in their current order, and updates the conditions that refer to them.

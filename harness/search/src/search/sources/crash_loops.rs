@@ -1,8 +1,8 @@
-//! Trials in which dozens of crashes and errors wait for file operations, and each node is back at once. They do not tell the
-//! stacks of a call apart, as crash points do. But they need no prefix, so a fault costs far less, and later faults hit the
-//! recovery from earlier ones.
+//! Trials in which dozens of crashes and errors wait for file operations, and each node is back at once. They need no prefix, so
+//! a fault costs far less than in a trial of its own, and later faults hit the recovery from earlier ones. [`Sweeps`] aim at the
+//! crash points that lack a try. The other trials draw their settings and operations, and also have errors.
 
-use super::{Ended, Source};
+use super::{Ended, Source, crash_points::Sweeps};
 use crate::{
     disk::{FileCall, FileEvent},
     history::Effect,
@@ -27,10 +27,12 @@ const FAULTS_PER_NODE: usize = 8;
 pub(super) struct CrashLoops {
     /// For each trial, the events by the random numbers of their faults.
     running: BTreeMap<u64, BTreeMap<u64, Event>>,
+    #[serde(default)]
+    sweeps: Sweeps,
 }
 
 impl Source for CrashLoops {
-    fn propose(&mut self, draw: &mut Draw<'_>, _: &mut Corpus) -> Result<Option<Trial>, String> {
+    fn propose(&mut self, draw: &mut Draw<'_>, corpus: &mut Corpus) -> Result<Option<Trial>, String> {
         let Draw { space, state, .. } = *draw;
         let events = Vec::from_iter(state.coverage.moments.0.iter().filter_map(|(event, row)| match event {
             Event::File(event) => Some((event, row)),
@@ -39,6 +41,10 @@ impl Source for CrashLoops {
         let is_allowed = space.profile.has_server && space.allows_episodes() && space.usual.elections_max.is_none();
         if !is_allowed || events.is_empty() || draw.kinds.iter().all(|kind| kind.traits.at_call.is_none()) {
             return Ok(None);
+        }
+        let is_sweep_due = if self.sweeps.has_untried { draw.rng.often() } else { draw.rng.half() };
+        if is_sweep_due && let Some(sweep) = self.sweeps.propose(draw, corpus) {
+            return Ok(Some(sweep));
         }
         // Only a high rate brings about compactions and snapshots.
         let rate = Some(space.rate_up_to(SIMULATED_RATE_MAX.min(draw.profile.greatest_rate).ceil().max(1.0)));
@@ -79,12 +85,17 @@ impl Source for CrashLoops {
     }
 
     fn observe(&mut self, ended: &Ended<'_>, state: &mut State, _: &mut Corpus) {
+        self.sweeps.observe(ended, state);
         for (random, event) in ended.own_number().and_then(|number| self.running.remove(&number)).unwrap_or_default() {
             let has_hit = ended
                 .fault(random)
                 .is_some_and(|fault| fault.evidence.effect == Effect::Installed && ended.checked.includes(fault));
             state.coverage.moments.count_try(&event, has_hit);
         }
+    }
+
+    fn has_untried(&self) -> bool {
+        self.sweeps.has_untried
     }
 }
 

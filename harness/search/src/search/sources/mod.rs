@@ -13,11 +13,12 @@ mod failovers;
 mod long_faults;
 mod maintenance;
 mod outages;
+mod plain_faults;
 mod races;
 mod random;
 mod scenarios;
 
-pub(super) use crash_points::{AFTERWARDS, MARGIN};
+pub(super) use crash_points::{AFTERWARDS, MARGIN, Order};
 
 use super::{Space, State, Trial, checked::Checked, corpus::Corpus, draw::Draw, starts::Needs};
 use crate::{history::Fault, nemesis::Sighting, points::Recording, series::Outcome};
@@ -29,22 +30,23 @@ use std::time::Duration;
 /// The sources, each with its weight for a server, for a machine that only runs commands, and for an application. A source gets
 /// time in proportion to its weight, as long as it has trials.
 pub(super) const SOURCES: &[Entry] = &[
+    Entry::of::<plain_faults::PlainFaults>("plain-faults", 1, 1, 1),
     Entry::of::<crash_states::CrashStates>("crash-states", 1, 8, 1),
     Entry::of::<breadth::Breadth>("breadth", 4, 1, 2),
     Entry::of::<crash_points::CrashPoints>("crash-points", 1, 6, 1),
-    Entry::of::<crash_loops::CrashLoops>("crash-loops", 8, 1, 1),
+    Entry::of::<crash_loops::CrashLoops>("crash-loops", 8, 1, 3),
     Entry::of::<catch_ups::CatchUps>("catch-ups", 4, 1, 1),
     Entry::of::<maintenance::Maintenance>("maintenance", 6, 2, 1),
     Entry::of::<absences::Absences>("absences", 8, 1, 1),
     Entry::of::<failovers::Failovers>("failovers", 5, 1, 1),
-    Entry::of::<episodes::Episodes>("episodes", 3, 2, 1),
+    Entry::of::<episodes::Episodes>("episodes", 3, 2, 4),
     Entry::of::<scenarios::Scenarios>("scenarios", 3, 1, 1),
     Entry::of::<events::Events>("events", 1, 1, 1),
     Entry::of::<long_faults::LongFaults>("long-faults", 3, 1, 1),
     Entry::of::<races::Races>("races", 1, 8, 1),
     Entry::of::<random::Random>("random", 3, 1, 1),
-    Entry::of::<outages::Outages>("outages", 1, 1, 6),
-    Entry::of::<crash_points::Messages>("messages", 1, 1, 8),
+    Entry::of::<outages::Outages>("outages", 1, 1, 8),
+    Entry::of::<crash_points::Messages>("messages", 2, 1, 8),
     // More than all other sources of real trials together, whose trials are several times as long.
     Entry::of::<contention::Contention>("contention", 64, 1, 64),
 ];
@@ -65,6 +67,11 @@ pub(super) trait Source: Save {
     fn observe(&mut self, _ended: &Ended<'_>, _state: &mut State, _corpus: &mut Corpus) {}
 
     fn has_untried(&self) -> bool {
+        false
+    }
+
+    /// Returns whether its trials come before those of all other sources, whatever the debts are.
+    fn goes_first(&self) -> bool {
         false
     }
 
@@ -101,6 +108,8 @@ pub(super) struct Ended<'a> {
     pub outcome: &'a Outcome,
     pub checked: Checked,
     pub events: &'a [Sighting],
+    /// The times at which operations have succeeded, in order.
+    pub successes: &'a [u64],
     pub recording: &'a Recording,
     pub observations: &'a Observations,
     pub cost: Duration,
@@ -123,6 +132,12 @@ impl Ended<'_> {
     fn is_checked(&self) -> bool {
         let mut begun = self.faults().iter().filter(|fault| fault.started.is_some());
         matches!(self.checked, Checked::Wholly | Checked::Until(_)) && begun.all(|fault| self.checked.includes(fault))
+    }
+
+    /// Returns the time between a moment and the nearest acknowledgement to a client, in ns.
+    fn ack_distance(&self, time_ns: u64) -> Option<u64> {
+        let (before, after) = self.successes.split_at(self.successes.partition_point(|time| *time < time_ns));
+        before.last().into_iter().chain(after.first()).map(|time| time.abs_diff(time_ns)).min()
     }
 
     fn own_number(&self) -> Option<u64> {

@@ -1,10 +1,9 @@
 //! Trials of several services in which the nodes of one role go away and come back a few times, always in the same way. No other
 //! fault follows, because a restart would repair a worker that is stuck.
 
-use super::Source;
+use super::{Source, plain_faults::PlainFault};
 use crate::{
-    history::Processes,
-    nemesis::{EPISODE, FaultKind, Need, Purpose},
+    nemesis::EPISODE,
     search::{
         Settings, Trial,
         corpus::Corpus,
@@ -13,32 +12,14 @@ use crate::{
 };
 use rand::seq::{IndexedRandom, SliceRandom};
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 const FAULTS_MAX: usize = 4;
 
 #[derive(Default, Serialize, Deserialize)]
 pub(super) struct Outages {
-    /// The trials that have begun, by the name of their subject.
+    /// The trials that have begun, by the name of their fault.
     tries: BTreeMap<String, u64>,
-    is_repeating: bool,
-    are_unique_ones_tried: bool,
-}
-
-struct Subject<'a> {
-    role: &'a str,
-    is_dependency: bool,
-    kind: &'static FaultKind,
-}
-
-/// The search first tries the outages that differ most from the faults at messages.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-enum Novelty {
-    /// The application runs its code for a shutdown, or is left with half-open connections.
-    Great,
-    /// A dependency refuses connections, or is left with half-open ones.
-    Some,
-    Little,
 }
 
 impl Source for Outages {
@@ -46,7 +27,7 @@ impl Source for Outages {
         let space = draw.space;
         let has_services =
             space.system.spec().is_application() || space.usual.is_stack() || space.usual.checks_only_health();
-        if !has_services || !space.can_aim_at_roles() {
+        if !has_services {
             return Ok(None);
         }
         let Some(subject) = self.next(draw) else { return Ok(None) };
@@ -61,7 +42,7 @@ impl Source for Outages {
             let Some(mut fault) = timeline.fault(subject.kind, Place::Nodes(hit.cloned().collect())) else { break };
             fault.parameters.remove(EPISODE.name);
             // A restart has its effect at once, while silence has to outlast a timeout.
-            let length = match subject.kind.processes == Processes::Killed && (!self.is_repeating || draw.rng.half()) {
+            let length = match subject.restarts() && draw.rng.often() {
                 true => timeline.brief_time(),
                 false => between(&mut draw.rng, timeline.fail_over, longest.max(timeline.fail_over)),
             };
@@ -73,49 +54,17 @@ impl Source for Outages {
         }
         Ok(Some(timeline.finish(now)))
     }
-
-    fn has_untried(&self) -> bool {
-        !self.are_unique_ones_tried
-    }
 }
 
 impl Outages {
-    fn next<'a>(&mut self, draw: &mut Draw<'a>) -> Option<Subject<'a>> {
-        let space = draw.space;
-        let roles = BTreeSet::from_iter(space.usual.node_names().iter().map(|node| space.usual.role_name(node)));
-        let mut subjects = Vec::new();
-        for role in roles.into_iter().filter(|role| space.usual.aims_at(Some(role))) {
-            let spec = space.system.spec().role(Some(role));
-            let is_dependency = spec.is_dependency;
-            // A finding under a fault of one role says nothing about that fault of another one.
-            let kinds = if self.is_repeating { &draw.kinds } else { &space.kinds }
-                .iter()
-                .filter(|kind| Purpose::Removal.weight(kind) > 0.0 && !kind.is_invasive() && !kind.spares(spec));
-            subjects.extend(kinds.map(|kind| Subject { role, is_dependency, kind }));
-        }
-        subjects.shuffle(&mut draw.rng);
-        let subject = subjects.into_iter().min_by_key(|it| (self.tries.get(&it.name()).copied(), it.novelty()))?;
-        let tries = self.tries.entry(subject.name()).or_default();
-        self.is_repeating = *tries > 0;
-        self.are_unique_ones_tried |= self.is_repeating || subject.novelty() == Novelty::Little;
-        *tries += 1;
-        Some(subject)
-    }
-}
-
-impl Subject<'_> {
-    fn name(&self) -> String {
-        format!("{} {}", self.kind.name, self.role)
-    }
-
-    fn novelty(&self) -> Novelty {
-        let is_power = self.kind.needs == Need::Power;
-        let is_orderly = self.kind.traits.at_call.is_none();
-        match (self.kind.processes, self.is_dependency) {
-            (Processes::Killed, true) if is_power => Novelty::Great,
-            (Processes::Killed, false) if is_orderly => Novelty::Great,
-            (Processes::Killed, _) if is_power || self.is_dependency => Novelty::Some,
-            _ => Novelty::Little,
-        }
+    /// Returns the fault with the fewest trials. Restarts come first, because faults at messages have none.
+    fn next<'a>(&mut self, draw: &mut Draw<'a>) -> Option<PlainFault<'a>> {
+        let mut faults = draw.space.plain_faults();
+        // A finding under a fault of one role says nothing about that fault of another one.
+        faults.retain(|it| draw.kinds.contains(&it.kind) || !self.tries.contains_key(&it.name()));
+        faults.shuffle(&mut draw.rng);
+        let fault = faults.into_iter().min_by_key(|it| (self.tries.get(&it.name()).copied(), !it.restarts()))?;
+        *self.tries.entry(fault.name()).or_default() += 1;
+        Some(fault)
     }
 }

@@ -33,6 +33,10 @@ pub struct Coverage {
     #[doc(hidden)]
     #[serde(default)]
     pub messages: Points,
+    /// The faults of each role that every system should bear, by names such as `kill worker`.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub plain_faults: BTreeMap<String, Tally>,
     /// The judged trials of each scenario that the system allows.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -131,6 +135,7 @@ impl Coverage {
     pub fn merge(&mut self, other: Coverage) {
         Tally::merge(&mut self.faults, other.faults);
         Tally::merge(&mut self.actions, other.actions);
+        Tally::merge(&mut self.plain_faults, other.plain_faults);
         Tally::merge(&mut self.workloads, other.workloads);
         for (name, time) in other.situations {
             let first = self.situations.entry(name).or_default();
@@ -156,6 +161,17 @@ impl Coverage {
         times.extend(self.points.rows().chain(self.messages.rows()).map(|row| row.first_s));
         times.sort_by(f64::total_cmp);
         times
+    }
+
+    /// Returns the lists that a search works through, each with the number of its items that have had a try, and of all.
+    pub(in crate::search) fn lists(&self) -> [(&'static str, usize, usize); 3] {
+        let plain = self.plain_faults.values();
+        let of_points = |name, all: &Points| (name, all.rows().filter(|row| row.is_tried()).count(), all.rows().len());
+        [
+            ("plain faults", plain.clone().filter(|tally| tally.worked > 0).count(), plain.len()),
+            of_points("crash points", &self.points),
+            of_points("messages", &self.messages),
+        ]
     }
 
     pub fn untested_actions(&self) -> Vec<&str> {

@@ -33,6 +33,9 @@ impl State {
         for (variant, features) in self.coverage.features.failing_in_variants() {
             remarks.push(format!("in the variant {variant}, these features never worked: {}", features.join(", ")));
         }
+        let plain = self.coverage.plain_faults.iter().filter(|(_, tally)| tally.worked == 0);
+        let plain = Vec::from_iter(plain.map(|(name, _)| name.as_str())).join(", ");
+        remarks.extend((!plain.is_empty()).then(|| format!("these faults of roles were not tested: {plain}")));
         remarks.extend(self.untried());
         remarks.extend((self.deterministic_trials == 0 && self.trials > 0).then(|| ONLY_REAL.to_owned()));
         remarks

@@ -139,9 +139,11 @@ fn triage_never_gets_far_beyond_a_quarter_of_the_time_while_a_fault_is_untried()
 }
 
 #[test]
-fn each_kind_has_a_try_in_the_first_trial_and_sources_get_time_by_their_weights() {
+fn plain_faults_come_first_and_then_sources_get_time_by_their_weights() {
     let (stored, trials) = Scene { cost: |_| 0.01, source: None, ..CHEAP }.search();
-    assert_eq!(trials[0].test.nemesis.len(), 5);
+    assert_eq!(trials[0].test.nemesis, ["kill"]);
+    assert_eq!(trials[1].test.nemesis, ["partition", "pause"], "no restart repairs what these have caused");
+    assert!(stored.state().coverage.plain_faults.values().all(|tally| tally.worked > 0));
     let sources = stored.state().sources;
     let ratio = sources["failovers"].cpu_s / sources["episodes"].cpu_s;
     assert!((1.25..2.25).contains(&ratio) && sources["breadth"].trials == 1, "{sources:?}");

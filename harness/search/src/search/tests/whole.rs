@@ -89,7 +89,7 @@ fn a_finding_is_reduced_to_the_nemeses_that_it_needs() {
 
 #[test]
 fn no_trial_begins_that_would_outlast_the_budget() {
-    let (stored, _) = search(Duration::from_secs(2), u64::MAX, |_| Made::default()).unwrap();
+    let (stored, _) = search(Duration::from_millis(300), u64::MAX, |_| Made::default()).unwrap();
     // On a busy machine, the budget ends even before the trials that measure the system.
     assert_eq!((stored.ends().0, stored.state().drawn), (4, 0));
     assert!(stored.state().verdict().1.starts_with("the budget is too short"));

@@ -8,6 +8,7 @@ use crate::{
     history::{Effect, Fault},
     nemesis::{PlannedFault, Round, Wait},
     search::{Finding, Observed, Space, TestRules},
+    shrink::cut::by_call_numbers,
     statistics::Rate,
     test::RunSpec,
 };
@@ -41,7 +42,7 @@ pub(super) struct Runs {
 impl Draft {
     /// `faults` are those of the run that has shown the finding.
     pub fn new(observed: Observed, test: RunSpec, (round, shown_rounds): (&Round, u32), faults: &[Fault]) -> Draft {
-        let mut round = round.clone();
+        let mut round = Round { faults: by_call_numbers(&round.faults, faults), length: round.length };
         // After a repair, the round could end too soon for the test to judge availability.
         if observed.symptom.checker == AvailabilityRule.name() {
             round.length += test.fail_over() * LONG_FAIL_OVERS;

@@ -79,7 +79,7 @@ impl Source for Messages {
                 let hit = Hit { trial, time_ns: sending.time, situation: None, detail: sending.clone() };
                 let follows_fault =
                     ended.faults().iter().any(|it| it.started.is_some_and(|start| start < sending.time));
-                let name = self.order.add(point, sending.number);
+                let name = self.order.add(point, sending.number, ended.ack_distance(sending.time));
                 if !follows_fault {
                     self.order.prefer(&name);
                 }

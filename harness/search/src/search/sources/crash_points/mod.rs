@@ -6,6 +6,7 @@ mod first_start;
 mod messages;
 mod order;
 mod sequel;
+mod sweep;
 
 pub(in crate::search) use faults::{AFTERWARDS, MARGIN};
 pub(super) use messages::Messages;
@@ -24,13 +25,14 @@ use crate::{
     seed,
 };
 use faults::{Aimed, kind_of};
-use order::{Next, Order};
+use order::Next;
+pub(in crate::search) use order::Order;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+pub(super) use sweep::Sweeps;
 
 #[derive(Default, Serialize, Deserialize)]
 pub(super) struct CrashPoints {
-    order: Order,
     running: BTreeMap<u64, Try>,
     has_first_start: bool,
     /// Whether each point has had a try in each way.
@@ -62,7 +64,8 @@ impl Source for CrashPoints {
         {
             ways = vec![Way::Error];
         }
-        let next = self.order.next(&space.usual.variant, &draw.state.coverage.points, &ways, |_| true, &mut draw.rng);
+        let next =
+            corpus.point_order.next(&space.usual.variant, &draw.state.coverage.points, &ways, |_| true, &mut draw.rng);
         if !self.has_first_start && first_start::is_possible(space) && next.as_ref().is_none_or(|it| !it.is_new_call) {
             self.has_first_start = true;
             return first_start::trial(draw).map(Some);
@@ -105,7 +108,7 @@ impl Source for CrashPoints {
             let key = table.add(&test.variant, &Point::File(passing.point.clone()), ended.now_s);
             is_complete &= key.is_some();
             if let Some(((_, point), trial)) = key.zip(ended.in_corpus) {
-                let name = self.order.add(point, passing.number);
+                let name = corpus.point_order.add(point, passing.number, ended.ack_distance(passing.time));
                 corpus.points.add(name, Hit { trial, time_ns: passing.time, situation: None, detail: passing }, rng);
             }
         }
@@ -121,7 +124,7 @@ impl Source for CrashPoints {
 
 impl CrashPoints {
     fn strike(&mut self, next: Next, draw: &mut Draw<'_>, corpus: &mut Corpus) -> Option<Trial> {
-        self.order.begin(&next);
+        corpus.point_order.begin(&next);
         let Next { name, point, way, turn, .. } = next;
         self.is_repeating = turn > 0;
         let must_be_short = way == Way::Error && is_turn_of_short_write(point.file()?.call, turn);

@@ -1,5 +1,9 @@
 //! Compares simulations with real runs, if the search has chosen the simulator by itself. What fails in every simulation
 //! without faults, and in no real run, is a limit of the simulator. It is no finding, and the trials become real.
+//!
+//! The runs of a comparison share the jobs with new trials. A trial with a new failure waits for them before it is judged.
+
+mod inquiry;
 
 use super::{Search, branches::start_of, cost::Cost, ending::evidence_of, first_trials, task::Task};
 use crate::{
@@ -9,13 +13,11 @@ use crate::{
     simulation::Start,
     store::{RunDir, replace_json},
     test::{Equipment, NetworkKind, RunSpec, Test},
-    verdict::{Accusation, Evidence, Harm, Identity, Trouble, TroubleKind, has_outcome},
+    verdict::{Accusation, Evidence, Identity, Trouble, has_outcome},
 };
+use inquiry::{Inquiry, calm_simulations};
 use std::{fs, time::Duration};
 
-/// The numbers of runs that stand for all simulations, and for all real runs.
-const SIMULATIONS: u64 = 3;
-const REAL_RUNS: usize = 2;
 /// A system that prints ever new lines must not spend the search on comparisons.
 const COMPARISONS_MAX: u32 = 20;
 
@@ -28,13 +30,15 @@ pub(super) struct Comparison {
     count: u32,
     /// The number of runs so far.
     runs: u64,
+    /// The comparison that runs beside the trials.
+    inquiry: Option<Inquiry>,
     /// A short real trial that is still to come.
     pub real_run: Option<Proposal>,
 }
 
 impl Comparison {
     pub fn new(series: Series, network: NetworkKind) -> Comparison {
-        Comparison { series, network, known: Vec::new(), count: 0, runs: 0, real_run: None }
+        Comparison { series, network, known: Vec::new(), count: 0, runs: 0, inquiry: None, real_run: None }
     }
 
     fn has_compared(&self, accusation: &Accusation) -> bool {
@@ -44,6 +48,8 @@ impl Comparison {
     fn real(&self, test: &RunSpec) -> RunSpec {
         let mut real = test.with(|base| Test {
             deterministic: false,
+            nemesis: Vec::new(),
+            walk: None,
             later_seed: None,
             awaits_files: false,
             network: self.network,
@@ -57,28 +63,21 @@ impl Comparison {
         real
     }
 
-    /// Runs a test without its faults. Each simulation has its own chance, but the seed that chooses the commands stays.
-    fn run(&mut self, test: &RunSpec, simulations: std::ops::Range<u64>, real_runs: usize) -> Vec<Run> {
-        let calm = test.with(|base| Test { nemesis: Vec::new(), walk: None, ..base });
-        let simulated = simulations.map(|number| {
-            calm.with(|base| Test {
-                later_seed: (number > 0).then(|| (0, test.seed.wrapping_add(number << 48))),
-                ..base
-            })
+    /// Returns the next run of the comparison that runs beside the trials.
+    pub fn next_run(&mut self) -> Option<Proposal> {
+        let run = self.inquiry.as_mut()?.begin_run(self.runs + 1)?;
+        self.runs += 1;
+        Some(run)
+    }
+
+    /// Returns `None` after an interruption.
+    fn run_alone(&mut self, proposal: Proposal) -> Option<Run> {
+        let mut run = None;
+        let Ok(_) = self.series.run_all(vec![proposal.clone()], &mut |outcome| {
+            run = Some(Run::new(&proposal, outcome));
+            Ok::<_, std::convert::Infallible>(())
         });
-        let real = vec![self.real(&calm); real_runs];
-        let mut runs = Vec::new();
-        for mut test in simulated.chain(real) {
-            self.runs += 1;
-            test.out.set_file_name(format!("comparison-{}", self.runs));
-            let proposal = Proposal::new("trial", (test, Vec::new()));
-            let Ok(_) = self.series.run_all(vec![proposal.clone()], &mut |outcome| {
-                let evidence = evidence_of(outcome, outcome.folder.as_ref().unwrap_or(&proposal.test.out));
-                runs.push(Run { proposal: proposal.clone(), outcome: outcome.clone(), evidence });
-                Ok::<_, std::convert::Infallible>(())
-            });
-        }
-        runs
+        run
     }
 }
 
@@ -89,6 +88,11 @@ struct Run {
 }
 
 impl Run {
+    fn new(proposal: &Proposal, outcome: &Outcome) -> Run {
+        let evidence = evidence_of(outcome, outcome.folder.as_ref().unwrap_or(&proposal.test.out));
+        Run { proposal: proposal.clone(), outcome: outcome.clone(), evidence }
+    }
+
     fn is_failed_branch(&self) -> bool {
         let has_failed = self.outcome.exit == Exit::Trouble
             || !self.evidence.accusations.is_empty()
@@ -128,7 +132,13 @@ impl Search<'_> {
     /// Runs a short form of this deterministic test in both ways. Returns why the search cannot trust simulations.
     pub(super) fn compare_first(&mut self, test: &RunSpec) -> Result<Option<String>, Failure> {
         let Some(comparison) = &mut self.comparison else { return Ok(None) };
-        let runs = comparison.run(&shortened(test), 0..1, 1);
+        let short = shortened(test);
+        let tests = calm_simulations(&short, 0..1).chain([comparison.real(&short)]);
+        let runs = Vec::from_iter(tests.filter_map(|mut test| {
+            comparison.runs += 1;
+            test.out.set_file_name(format!("comparison-{}", comparison.runs));
+            comparison.run_alone(Proposal::new("trial", (test, Vec::new())))
+        }));
         let mut reason = None;
         if let [simulated, real] = &runs[..] {
             let is_undecided = [Exit::Nothing, Exit::Unknown, Exit::Trouble].contains(&simulated.outcome.exit);
@@ -154,13 +164,9 @@ impl Search<'_> {
     ) -> Result<(Outcome, Evidence), Failure> {
         let run = RunDir::new(outcome.folder.as_ref().unwrap_or(&proposal.test.out));
         let (mut outcome, mut evidence) = (outcome.clone(), evidence_of(outcome, run.path()));
-        // Operations and messages prove a violation in whatever world they are recorded.
-        let suspects = evidence.standing().into_iter().filter(|it| it.is_of_program() || it.is_limit());
-        if let Some(comparison) = self.comparison.as_mut().filter(|_| needs_fault) {
-            let new = Vec::from_iter(suspects.clone().filter(|bug| !comparison.has_compared(bug)));
-            comparison.known.extend(new.into_iter().map(|bug| (bug.origin.identity.clone(), None)));
+        if let Some(inquiry) = self.inquiry_into(&proposal.test, &evidence, needs_fault) {
+            self.compare_alone(inquiry)?;
         }
-        self.compare(&proposal.test, suspects.cloned().collect())?;
         let known = self.comparison.iter().flat_map(|comparison| &comparison.known);
         let limits = known.filter_map(|(_, trouble)| trouble.clone());
         let limits = Vec::from_iter(limits.filter(|it| evidence.standing().iter().any(|bug| it.harm.may_cause(bug))));
@@ -175,41 +181,66 @@ impl Search<'_> {
         Ok((outcome, evidence))
     }
 
-    /// Finds out which of the new bugs of a deterministic test are limits of the simulator.
-    fn compare(&mut self, test: &RunSpec, mut suspects: Vec<Accusation>) -> Result<(), Failure> {
+    /// Returns the comparison that the new bugs of a deterministic test need.
+    fn inquiry_into(&mut self, test: &RunSpec, evidence: &Evidence, needs_fault: bool) -> Option<Inquiry> {
         let is_ended = self.is_ended();
         let mut branch = test.clone();
         self.reuse_start(&mut branch, Duration::ZERO);
-        let mut cold = test.clone();
-        cold.branching = None;
-        let test = &cold;
-        let Some(comparison) = self.comparison.as_mut().filter(|_| !is_ended) else { return Ok(()) };
-        suspects.retain(|it| !comparison.has_compared(it));
-        if suspects.is_empty() || comparison.count == COMPARISONS_MAX {
-            return Ok(());
+        let comparison = self.comparison.as_mut()?;
+        // Operations and messages prove a violation in whatever world they are recorded.
+        let suspects = evidence.standing().into_iter().filter(|it| it.is_of_program() || it.is_limit());
+        let suspects = Vec::from_iter(suspects.filter(|bug| !comparison.has_compared(bug)).cloned());
+        if needs_fault {
+            comparison.known.extend(suspects.into_iter().map(|bug| (bug.origin.identity, None)));
+            return None;
         }
+        if is_ended || suspects.is_empty() || comparison.count >= COMPARISONS_MAX {
+            return None;
+        }
+        Some(Inquiry::new(suspects, &branch, comparison.real(test)))
+    }
+
+    /// Makes a comparison that cannot wait for the jobs, such as one of the first simulations.
+    fn compare_alone(&mut self, mut inquiry: Inquiry) -> Result<(), Failure> {
+        let Some(comparison) = &mut self.comparison else { return Ok(()) };
+        while let Some(run) = inquiry.begin_run(comparison.runs + 1).and_then(|next| comparison.run_alone(next)) {
+            comparison.runs += 1;
+            inquiry.add(run);
+        }
+        self.conclude_inquiry(inquiry)
+    }
+
+    fn conclude_inquiry(&mut self, inquiry: Inquiry) -> Result<(), Failure> {
+        let Some(comparison) = &mut self.comparison else { return Ok(()) };
         comparison.count += 1;
-        let is_in_all = |runs: &[Run], bug: &Accusation| !runs.is_empty() && runs.iter().all(|run| run.shows(bug));
-        // Most bugs need their faults, so one simulation usually decides.
-        let mut simulated = comparison.run(&branch, 0..1, 0);
-        if simulated.iter().any(Run::is_failed_branch) {
-            simulated = comparison.run(test, 0..1, 0);
+        let runs = inquiry.conclude(&mut comparison.known);
+        self.keep_violations(runs)
+    }
+
+    /// Returns whether a trial has to wait for a comparison, and begins that unless another one runs.
+    pub(super) fn awaits_comparison(&mut self, task: &Task, proposal: &Proposal, outcome: &Outcome) -> bool {
+        if self.simulated.is_none() || !proposal.test.deterministic || outcome.exit == Exit::Valid {
+            return false;
         }
-        if suspects.iter().any(|bug| is_in_all(&simulated, bug)) {
-            simulated.extend(comparison.run(test, 1..SIMULATIONS, 0));
+        let Run { evidence, .. } = Run::new(proposal, outcome);
+        let Some(inquiry) = self.inquiry_into(&proposal.test, &evidence, task.needs_fault(outcome)) else {
+            return false;
+        };
+        if let Some(comparison) = &mut self.comparison {
+            comparison.inquiry.get_or_insert(inquiry);
         }
-        let is_needed = suspects.iter().any(|bug| is_in_all(&simulated, bug));
-        let real = comparison.run(test, 0..0, if is_needed { REAL_RUNS } else { 0 });
-        for bug in suspects {
-            let is_refuted = real.iter().any(|run| run.refutes(&bug)) && !real.iter().any(|run| run.shows(&bug));
-            let identity = bug.origin.identity.clone();
-            let sentence = format!(
-                "the simulator has a limit: all simulations without faults showed `{identity}`, and no real run did"
-            );
-            let trouble = Trouble::new(TroubleKind::Simulator, Harm::Bug { identity: identity.clone() }, sentence);
-            comparison.known.push((identity, (is_refuted && is_in_all(&simulated, &bug)).then_some(trouble)));
+        true
+    }
+
+    /// Takes a run of the comparison that runs beside the trials.
+    pub(super) fn observe_comparison(&mut self, proposal: &Proposal, outcome: &Outcome) -> Result<(), Failure> {
+        let Some(comparison) = &mut self.comparison else { return Ok(()) };
+        let inquiry = comparison.inquiry.as_mut().filter(|it| it.has_begun(proposal)).expect("it was proposed");
+        inquiry.add(Run::new(proposal, outcome));
+        match comparison.inquiry.take_if(|inquiry| inquiry.is_complete()) {
+            Some(inquiry) => self.conclude_inquiry(inquiry),
+            None => Ok(()),
         }
-        self.keep_violations(simulated.into_iter().chain(real))
     }
 
     /// Counts the runs with a violation as trials, and deletes the others.
