@@ -77,7 +77,8 @@ impl Budget {
 
     /// Returns the time by which the runs of the saved tests have to end, if they begin now.
     pub fn end_of_saved_tests(&self) -> Option<Instant> {
-        let left = self.time.saturating_sub(self.start.elapsed());
+        // The last trials may have outlasted the budget.
+        let left = self.time.saturating_sub(self.start.elapsed()).max(self.for_saved_tests);
         self.deadline(left.min(SAVED_TESTS_TIME.max(self.time / SAVED_TESTS_PARTS)))
     }
 

@@ -127,10 +127,14 @@ impl<'a> Draw<'a> {
         }
     }
 
-    /// Returns the length of the longest fault that the budget allows. It grows with the search, so that cheap trials come first.
+    /// Returns the time that a trial with long faults may take. It grows with the search, so that cheap trials come first.
+    pub fn time_for_long_trial(&self) -> Duration {
+        (self.left / TRIAL_PARTS / 2).min(CHEAP * (1 + self.number as u32 / 8))
+    }
+
+    /// Returns the length of the longest fault that the budget allows.
     pub fn longest_fault(&self, test: &RunSpec) -> Duration {
-        let affordable =
-            self.costs.length_for(test, (self.left / TRIAL_PARTS / 2).min(CHEAP * (1 + self.number as u32 / 8)));
+        let affordable = self.costs.length_for(test, self.time_for_long_trial());
         if test.deterministic { affordable.min(TIMEOUT_MAX).max(test.fail_over()) } else { test.fail_over() }
     }
 

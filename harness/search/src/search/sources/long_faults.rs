@@ -4,7 +4,6 @@
 use super::{Ended, Source};
 use crate::search::{
     Settings, State, Trial,
-    budget::TRIAL_PARTS,
     corpus::Corpus,
     cost::{Cost, Costs},
     draw::{Chance, Draw, QUIET_RATE, between, has_bursts, patterns},
@@ -37,8 +36,7 @@ impl Source for LongFaults {
         trial.is_bearable = !is_idle;
 
         let shortest = trial.test.fail_over();
-        // A finding needs replays, too.
-        let affordable = self.costs.unwrap_or(draw.costs).length_for(&trial.test, draw.left / TRIAL_PARTS / 2);
+        let affordable = self.costs.unwrap_or(draw.costs).length_for(&trial.test, draw.time_for_long_trial());
         let longest = affordable.min(LENGTH_MAX).max(shortest);
         let length = between(&mut draw.rng, shortest, longest);
         if space.is_free("operation_timeout") && draw.rng.seldom() {

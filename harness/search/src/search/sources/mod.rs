@@ -46,7 +46,7 @@ pub(super) const SOURCES: &[Entry] = &[
     Entry::of::<races::Races>("races", 1, 8, 1),
     Entry::of::<random::Random>("random", 3, 1, 1),
     Entry::of::<outages::Outages>("outages", 1, 1, 8),
-    Entry::of::<crash_points::Messages>("messages", 2, 1, 8),
+    Entry::of::<crash_points::Messages>("messages", 3, 1, 8),
     // More than all other sources of real trials together, whose trials are several times as long.
     Entry::of::<contention::Contention>("contention", 64, 1, 64),
 ];

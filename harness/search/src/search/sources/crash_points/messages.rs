@@ -10,7 +10,7 @@ use super::{
 use crate::{
     history::{Effect, Link},
     nemesis::{Aim, EPISODE, Wait, stack_of_message},
-    points::{MessageKind, Point},
+    points::{MessageKind, Point, Sending},
     search::{
         Space, State, Trial,
         corpus::{Corpus, Hit},
@@ -30,6 +30,8 @@ use std::{
 /// The trials take turns among these ways.
 const WAYS: [Way; 4] = [Way::Break, Way::Kill, Way::Hold, Way::Pause];
 const FAULTS_MAX: usize = 12;
+/// A message with so many hits in the corpus comes in most trials.
+const FREQUENT_HITS: usize = 4;
 /// A fault needs less than this time from its cue until it waits for its message.
 const LEAD: Duration = Duration::from_micros(200);
 
@@ -100,7 +102,7 @@ impl Messages {
     fn trial(&mut self, way: Way, draw: &mut Draw<'_>, corpus: &mut Corpus) -> Option<Trial> {
         // A finding at one message hides none at the others, so its nemesis is not avoided.
         let kind = kind_of(&draw.space.kinds, way, 0)?;
-        let mut next = self.begin_next(way, draw)?;
+        let mut next = self.begin_next(way, |_| true, draw)?;
         if next.turn == 0 {
             self.repeating.remove(&way);
         }
@@ -126,7 +128,17 @@ impl Messages {
             if runs_once || tries.len() == FAULTS_MAX || now >= begin + draw.last_start() {
                 break;
             }
-            next = self.begin_next(way, draw)?;
+            // A fault at a message that does not come would take the time of another one.
+            let is_later = |it: &Hit<Sending>| it.trial == hit.trial && u128::from(it.time_ns) > now.as_nanos();
+            let is_likely = |name: &str| {
+                let hits = corpus.messages.hits(name);
+                hits.len() >= FREQUENT_HITS || hits.iter().any(is_later)
+            };
+            let Some(likely) = self.begin_next(way, is_likely, draw).or_else(|| self.begin_next(way, |_| true, draw))
+            else {
+                break;
+            };
+            next = likely;
         }
         self.running.insert(draw.number, tries);
         end += timeline.start + timeline.fail_over;
@@ -137,9 +149,10 @@ impl Messages {
         Some(timeline.finish(end))
     }
 
-    fn begin_next(&mut self, way: Way, draw: &mut Draw<'_>) -> Option<Next> {
+    fn begin_next(&mut self, way: Way, is_wanted: impl Fn(&str) -> bool, draw: &mut Draw<'_>) -> Option<Next> {
         let Draw { space, state, .. } = *draw;
-        let fits = |point: &Point| point.message().is_some_and(|kind| allows(space, kind, way));
+        let fits =
+            |name: &str, point: &Point| is_wanted(name) && point.message().is_some_and(|kind| allows(space, kind, way));
         let next = self.order.next(&space.usual.variant, &state.coverage.messages, &[way], fits, &mut draw.rng)?;
         self.order.begin(&next);
         Some(next)

@@ -64,8 +64,13 @@ impl Source for CrashPoints {
         {
             ways = vec![Way::Error];
         }
-        let next =
-            corpus.point_order.next(&space.usual.variant, &draw.state.coverage.points, &ways, |_| true, &mut draw.rng);
+        let next = corpus.point_order.next(
+            &space.usual.variant,
+            &draw.state.coverage.points,
+            &ways,
+            |_, _| true,
+            &mut draw.rng,
+        );
         if !self.has_first_start && first_start::is_possible(space) && next.as_ref().is_none_or(|it| !it.is_new_call) {
             self.has_first_start = true;
             return first_start::trial(draw).map(Some);

@@ -56,7 +56,8 @@ struct Rank {
     tries_in_way: u64,
     /// A point that is not preferred counts as having had one more.
     trials: u64,
-    is_deferred: bool,
+    /// At a tie, a point without a try goes first.
+    is_preferred: bool,
     /// A program often handles all errors of one system call alike, so each call has one before any has two.
     is_known_error: bool,
     /// The trials of all points with this call and this file, less the head start of the point.
@@ -93,7 +94,7 @@ impl Order {
         variant: &Option<String>,
         table: &Points,
         ways: &[Way],
-        fits: impl Fn(&Point) -> bool,
+        fits: impl Fn(&str, &Point) -> bool,
         rng: &mut Rng,
     ) -> Option<Next> {
         let mut of_calls = BTreeMap::<_, u64>::new();
@@ -110,7 +111,7 @@ impl Order {
         }
         let has_only_errors = ways == [Way::Error];
         let mut candidates = Vec::new();
-        for (name, target) in self.0.iter().filter(|(_, target)| fits(&target.point)) {
+        for (name, target) in self.0.iter().filter(|(name, target)| fits(name, &target.point)) {
             let Target { point, begun, calls, is_preferred, .. } = target;
             // A program that goes on after an error usually does so in its most frequent calls, and the file with the most
             // syncs or replacements has its commits. A crash at a write is much like one at the sync after it.
@@ -129,7 +130,7 @@ impl Order {
             for (way_position, way) in in_order.into_iter().enumerate().filter(|(_, way)| ways.contains(way)) {
                 let rank = Rank {
                     tries_in_way: row.map(|row| row.tries(way)).max(begun.get(&way).copied()).unwrap_or(0),
-                    is_deferred: !is_preferred,
+                    is_preferred: *is_preferred,
                     trials: hits.max(begun.values().sum()) + u64::from(!is_preferred),
                     distance: target.distance(),
                     is_known_error: has_only_errors
@@ -208,7 +209,7 @@ mod tests {
         }
         let tries = Vec::from_iter((0..36).map(|_| {
             let next = order
-                .next(&None, &Points::default(), &[Way::Kill, Way::Power, Way::Error], |_| true, rng)
+                .next(&None, &Points::default(), &[Way::Kill, Way::Power, Way::Error], |_, _| true, rng)
                 .expect("a fault");
             order.begin(&next);
             (next.point.context(), next.way)

@@ -21,6 +21,8 @@ use std::{collections::BTreeMap, mem, time::Duration};
 
 /// With more, a finding would take too many trials to shrink.
 const CRASHES_MAX: usize = 32;
+/// The limit for the further points that the earlier trial did not have. Few of them come, and the others cost nothing.
+const UNLIKELY_MAX: usize = 96;
 /// The factor by which a sweep may be longer than a usual trial, to get to a late point.
 const LENGTH_FACTOR: u32 = 3;
 
@@ -48,9 +50,9 @@ impl Sweeps {
         let is_of_trial = |it: &&Hit<Passing>| it.trial == hit.trial && u128::from(it.time_ns) < end.as_nanos();
         let last_hit =
             |next: &Next| corpus.points.hits(&next.name).iter().filter(is_of_trial).map(|it| it.time_ns).max();
-        // The other points may come as well, and cost nothing if they do not.
-        due[1..].sort_by_key(|next| (next.turn, last_hit(next).is_none()));
-        due.truncate(CRASHES_MAX);
+        let (likely, unlikely): (Vec<Next>, Vec<Next>) = due.drain(1..).partition(|next| last_hit(next).is_some());
+        due.extend(likely.into_iter().take(CRASHES_MAX - 1));
+        due.extend(unlikely.into_iter().filter(|next| next.turn == 0).take(UNLIKELY_MAX));
         let times = Vec::from_iter(due.iter().map(last_hit));
         let mut tries = Vec::new();
         for (position, (next, time_ns)) in due.into_iter().zip(times).enumerate() {
