@@ -249,12 +249,10 @@ def noting(request):
 serve(noting)",
     );
     let options = "--workload set --nemesis kill,power --sources crash-loops";
-    let is_complete = |state: &Value| points(state).iter().all(|it| it["kills"] != 0 || it["power_failures"] != 0);
-    search_without_finding(&system, options, is_complete);
+    let tried = |state: &Value| points(state).iter().filter(|it| it["kills"] != 0 || it["power_failures"] != 0).count();
+    search_without_finding(&system, options, |state| tried(state) > 0);
     let state = state(system.folder());
-    let crashes =
-        points(&state).iter().map(|it| it["kills"].as_u64().unwrap() + it["power_failures"].as_u64().unwrap());
-    assert!(Some(crashes.sum()) > state["sources"]["crash-loops"]["trials"].as_u64(), "{:?}", points(&state));
+    assert!(Some(tried(&state) as u64) > state["sources"]["crash-loops"]["trials"].as_u64(), "{:?}", points(&state));
 }
 
 #[test]

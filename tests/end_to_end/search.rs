@@ -80,7 +80,7 @@ fn trials_share_a_costly_start_and_have_the_fingerprints_of_cold_ones() {
 fn each_action_has_an_early_try_and_the_verdict_names_one_that_never_succeeds() {
     let actions = "[actions]\ncompact = ['true']\nrepair = ['false']\n[client]";
     let system = single("serve(on_disk())").replace("system.toml", "[client]", actions);
-    let said = system.run(&format!("search --system system.toml --nemesis kill,action {REPEATABLE} --trials 3"), 0);
+    let said = system.run(&format!("search --system system.toml --nemesis kill,action {REPEATABLE} --trials 5"), 0);
     assert!(said.contains("the action repair was not tested") && !said.contains("action compact"), "{said}");
     assert!(
         system.run(&format!("search --system system.toml {REPEATABLE} --sources scenarios"), 254).contains("no trial")

@@ -23,8 +23,14 @@ impl State {
             }
         }
         let has_no_files = space.has_points() && self.coverage.points.rows().len() == 0;
+        // The failures of one action say nothing about the others.
+        let has_open_action = self.coverage.actions.values().any(|tally| !tally.is_hopeless());
         let is_idle = |name: &str, tally: Tally| {
-            tally.is_hopeless() || has_no_files && Family::find(name).is_some_and(|family| family.needs(Need::Disk))
+            let needs = |need| Family::find(name).is_some_and(|family| family.needs(need));
+            if needs(Need::Actions) && has_open_action {
+                return false;
+            }
+            tally.is_hopeless() || has_no_files && needs(Need::Disk)
         };
         for (name, tally) in self.coverage.nemeses() {
             // Leaving out a nemesis also leaves out those that it stands for.

@@ -143,7 +143,10 @@ fn plain_faults_come_first_and_then_sources_get_time_by_their_weights() {
     let (stored, trials) = Scene { cost: |_| 0.01, source: None, ..CHEAP }.search();
     assert_eq!(trials[0].test.nemesis, ["kill"]);
     assert_eq!(trials[1].test.nemesis, ["partition", "pause"], "no restart repairs what these have caused");
-    assert!(stored.state().coverage.plain_faults.values().all(|tally| tally.worked > 0));
+    assert_eq!(
+        Vec::from_iter(stored.state().coverage.plain_faults.keys()),
+        ["kill node", "partition node", "pause node"]
+    );
     let sources = stored.state().sources;
     let ratio = sources["failovers"].cpu_s / sources["episodes"].cpu_s;
     assert!((1.25..2.25).contains(&ratio) && sources["breadth"].trials == 1, "{sources:?}");

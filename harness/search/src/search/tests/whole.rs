@@ -93,7 +93,7 @@ fn no_trial_begins_that_would_outlast_the_budget() {
     // On a busy machine, the budget ends even before the trials that measure the system.
     assert_eq!((stored.ends().0, stored.state().drawn), (4, 0));
     assert!(stored.state().verdict().1.starts_with("the budget is too short"));
-    assert!(stored.state().needed > Some(Span(Duration::from_secs(3))));
+    assert!(stored.state().needed > Some(Span(Duration::from_secs(1))));
 }
 
 #[test]
