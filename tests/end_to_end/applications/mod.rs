@@ -176,8 +176,11 @@ fn doctor_suggests_a_dependency_and_bears_a_long_driver() {
 fn doctor_names_a_driver_that_spends_most_of_its_time_before_its_first_connection() {
     let server = "node = { command = ['python3', '-m', 'http.server'], ready = 'tcp:8000' }\ntest.nodes = 1";
     let doctor = |driver| machine(server, &[("serial_driver_a", driver)]).run("doctor --system system.toml", 0);
-    assert_has(&doctor("bash -c 'sleep 2; : </dev/tcp/n1/8000'"), &["serial_driver_a needs", "first connection"]);
-    assert!(!doctor("bash -c ': </dev/tcp/n1/8000; sleep 2'").contains("first connection"));
+    assert_has(
+        &doctor("bash -c 'sleep 5; exec 3</dev/tcp/n1/8000; sleep 0.5'"),
+        &["serial_driver_a needs", "first connection"],
+    );
+    assert!(!doctor("bash -c 'exec 3</dev/tcp/n1/8000; sleep 5'").contains("first connection"));
 }
 
 #[test]

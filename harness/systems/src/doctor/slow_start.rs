@@ -12,6 +12,7 @@ use crate::{
 };
 use std::{
     fs,
+    path::PathBuf,
     sync::{
         Arc,
         atomic::{AtomicBool, Ordering::Relaxed},
@@ -25,7 +26,7 @@ const POLL: Duration = Duration::from_millis(1);
 /// A shorter start costs a trial little.
 const START_MIN_NS: u64 = 20_000_000;
 
-/// Returns lines for the user. `run` carries out a test, whose commands share the network of this process.
+/// Returns lines for the user. `run` carries out a test.
 pub async fn slow_starts(
     test: &RunSpec,
     system: &dyn System,
@@ -70,7 +71,7 @@ fn slow_start<'a>(calls: impl Iterator<Item = &'a Operation>, connections: &[u64
     times.get(times.len() / 2).copied().filter(|[start, whole]| *start >= START_MIN_NS && 2 * start > *whole)
 }
 
-/// Notes the times at which TCP connections begin in the network of this process, on the monotonic clock.
+/// Notes the times at which a command has a socket, on the monotonic clock.
 struct ConnectionWatch {
     is_over: Arc<AtomicBool>,
     thread: Option<thread::JoinHandle<Vec<u64>>>,
@@ -81,12 +82,10 @@ impl ConnectionWatch {
         let is_over = Arc::new(AtomicBool::new(false));
         let shared = Arc::clone(&is_over);
         let thread = thread::spawn(move || {
-            let (mut times, mut last) = (Vec::new(), opened_connections());
+            let mut times = Vec::new();
             while !shared.load(Relaxed) {
                 thread::sleep(POLL);
-                let count = opened_connections();
-                times.extend((count != last).then(monotonic_ns));
-                last = count;
+                times.extend(has_command_with_socket().then(monotonic_ns));
             }
             times
         });
@@ -105,9 +104,14 @@ impl Drop for ConnectionWatch {
     }
 }
 
-fn opened_connections() -> Option<u64> {
-    let statistics = fs::read_to_string("/proc/thread-self/net/snmp").ok()?;
-    let mut rows = statistics.lines().filter(|line| line.starts_with("Tcp:")).map(str::split_whitespace);
-    let (names, values) = (rows.next()?, rows.next()?);
-    names.zip(values).find(|(name, _)| *name == "ActiveOpens")?.1.parse().ok()
+/// Health checks make connections, too, so only the processes with a variable of the commands count.
+fn has_command_with_socket() -> bool {
+    let processes = fs::read_dir("/proc").into_iter().flatten().flatten().map(|entry| entry.path());
+    let is_command = |process: &PathBuf| {
+        let environment = fs::read(process.join("environ")).unwrap_or_default();
+        environment.split(|byte| *byte == 0).any(|variable| variable.starts_with(b"WHITEWATER_JUNIT="))
+    };
+    let files = processes.filter(is_command).filter_map(|process| fs::read_dir(process.join("fd")).ok()).flatten();
+    let mut targets = files.flatten().filter_map(|file| fs::read_link(file.path()).ok());
+    targets.any(|target| target.to_string_lossy().starts_with("socket:"))
 }
