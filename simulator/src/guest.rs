@@ -21,7 +21,7 @@ use std::{
     io::{self, BufRead, BufReader, Read},
     net::{Ipv4Addr, SocketAddr},
     os::fd::{AsRawFd, FromRawFd, RawFd},
-    path::Path,
+    path::{Path, PathBuf},
     sync::OnceLock,
     time::Duration,
 };
@@ -68,6 +68,8 @@ pub(crate) enum Request {
     Catch { trap: RawFd },
     EndTrap { trap: RawFd },
     RepeatIds { host: Ipv4Addr },
+    WatchEffects { host: Ipv4Addr, own_folders: Vec<PathBuf> },
+    Effects { host: Ipv4Addr },
 }
 
 /// The requests whose result is a new descriptor.
@@ -173,6 +175,30 @@ pub fn spare(host: Ipv4Addr) -> io::Result<()> {
 #[doc(hidden)]
 pub fn repeat_ids(host: Ipv4Addr) -> io::Result<()> {
     Request::RepeatIds { host }.send().map(drop)
+}
+
+/// What the programs of a host have done outside of their own folders.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+pub struct Effects {
+    pub has_used_network: bool,
+    /// They have changed a file that they did not create, a mount, or the name of the host.
+    pub has_changed_machine: bool,
+    /// They have created files, and not yet removed them.
+    pub has_temporary_files: bool,
+}
+
+/// Begins to note the [`effects`] of a host's programs.
+#[doc(hidden)]
+pub fn watch_effects(host: Ipv4Addr, own_folders: Vec<PathBuf>) -> io::Result<()> {
+    Request::WatchEffects { host, own_folders }.send().map(drop)
+}
+
+#[doc(hidden)]
+pub fn effects(host: Ipv4Addr) -> io::Result<Effects> {
+    let mut answer = [0; 16];
+    Request::Effects { host }.send_for_text(&mut answer)?;
+    postcard::from_bytes(&answer).map_err(io::Error::other)
 }
 
 /// Returns by how many ns a clock of a host is ahead of a right one.

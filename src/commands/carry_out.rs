@@ -33,7 +33,7 @@ use whitewater_model::{
     machine::Mend,
     shell::quote,
     store::{RunDir, new_folder},
-    test::{NetworkKind, RunSpec},
+    test::{NetworkKind, RunSpec, SetupUse},
 };
 use whitewater_plan::{promise, system_file};
 use whitewater_search::{
@@ -157,13 +157,18 @@ impl Host for Program {
 }
 
 async fn run_in_its_world(
-    test: RunSpec,
+    mut test: RunSpec,
     faults: Vec<PlannedFault>,
     observer: Option<Arc<dyn Observer>>,
     interrupt: watch::Receiver<bool>,
     launch: &Launch,
 ) -> Result<(Results, RunDir), Failure> {
     if !test.deterministic {
+        let mut _kept = None;
+        if test.setups == SetupUse::Kept {
+            let system = system_file::system(&test).map_err(Failure::bad_input)?;
+            _kept = launch.setups.for_real_run(&mut test, system).await;
+        }
         return run_here(test, faults, observer, interrupt).await;
     }
     let rules = system_file::system(&test).map(|system| system.spec().log_rules.clone()).unwrap_or_default();

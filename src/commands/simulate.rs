@@ -7,8 +7,9 @@ use tokio::{
     signal::unix::{SignalKind, signal},
     sync::watch,
 };
-use whitewater_engine::simulation;
-use whitewater_model::store::RunDir;
+use whitewater_engine::{runner, simulation};
+use whitewater_model::{store::RunDir, test::SetupUse};
+use whitewater_plan::system_file;
 
 #[derive(Debug, clap::Args)]
 pub struct SimulateOptions {
@@ -34,6 +35,10 @@ pub fn run(options: &SimulateOptions) -> Result<Exit, Failure> {
         enter_network(test.network)?;
         // Only one thread runs at a time, so more of them would only make more calls.
         tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(Failure::machine)?.block_on(async {
+            if test.setups == SetupUse::Saving {
+                let system = system_file::system(&test).map_err(Failure::bad_input)?;
+                return runner::save_setups(test, system, &|_| true).await.map(drop).map_err(Failure::trouble);
+            }
             let mut signals = signal(SignalKind::terminate()).map_err(Failure::machine)?;
             let (flag, interrupt) = watch::channel(false);
             tokio::spawn(async move {

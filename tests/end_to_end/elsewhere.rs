@@ -15,7 +15,7 @@ use std::{
 const STRANGER: u32 = 4321;
 /// Most seeds show the bug of each example.
 const SEEDS_MAX: u64 = 12;
-const EXACT: &str = " exact: the same fingerprint";
+pub const EXACT: &str = " exact: the same fingerprint";
 
 /// Runs a command, demands this exit code, and returns the output with single spaces between its words.
 #[track_caller]

@@ -53,6 +53,8 @@ mod hosts;
 mod identity;
 mod inside_faults;
 #[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
+mod kept_setups;
+#[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
 mod layouts;
 #[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
 mod leases;

@@ -8,6 +8,7 @@ mod failures;
 mod first_start;
 pub(crate) mod health;
 mod hooks;
+mod kept_setups;
 mod leaders;
 mod members;
 mod pipes;
@@ -225,6 +226,7 @@ impl Cluster {
         if test.faults_at_start {
             return Ok(cluster);
         }
+        cluster.place_kept_setups().map_err(WorldError::Unprepared)?;
         let started = tokio::select! {
             started = cluster.start_nodes(tell) => started,
             mistake = cluster.await_cannot_start() => Err(WorldError::Unprepared(io::Error::other(mistake))),

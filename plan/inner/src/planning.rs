@@ -21,7 +21,9 @@ use whitewater_engine::{
 use whitewater_model::{
     features, nearest, seed,
     span::TIME_LIMIT_MAX,
-    test::{ANY_READS, Commands, HEALTH, NetworkKind, RunSpec, STALE_READS, StartTime, SystemFile, Test, User},
+    test::{
+        ANY_READS, Commands, HEALTH, NetworkKind, RunSpec, STALE_READS, SetupUse, StartTime, SystemFile, Test, User,
+    },
 };
 
 /// The greatest number of nodes. There is a proxy for every directed link, so more nodes would overload a machine.
@@ -185,6 +187,8 @@ pub(crate) fn validated(
         has_one_cpu: false,
         features: Vec::new(),
         idle_nemeses: Vec::new(),
+        setups: SetupUse::Own,
+        kept_setups: None,
         branching: None,
     };
     let profile = system.profile(&test);

@@ -1,6 +1,6 @@
 //! Serves the requests of [`crate::guest`].
 
-use super::{argument::registers, error, map::WHOLE};
+use super::{EffectWatch, argument::registers, error, map::WHOLE};
 use crate::{
     Clock, Relation,
     clock::NEVER,
@@ -132,6 +132,15 @@ impl Kernel {
             Request::RepeatIds { host } => {
                 let host = self.host_at(host)?;
                 self.repeat_ids(host);
+            }
+            Request::WatchEffects { host, own_folders } => {
+                let id = self.host_at(host)?;
+                self.effect_watches.insert(id, EffectWatch::new(host, own_folders));
+            }
+            Request::Effects { host } => {
+                let host = self.host_at(host)?;
+                let effects = self.effects_of(host).ok_or(Errno::ENODATA)?;
+                self.write_answer(postcard::to_stdvec(&effects), text, room)?;
             }
             Request::BeginSample => self.messages.begin_sample(),
             Request::EndSample => {

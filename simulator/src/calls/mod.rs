@@ -29,6 +29,7 @@ mod copy;
 mod descriptor;
 mod directory;
 mod disk;
+mod effects;
 mod epoll;
 mod futex;
 mod guest;
@@ -65,6 +66,7 @@ mod version;
 pub use aio::Aio;
 pub use appended::Appended;
 pub use disk::Disks;
+pub use effects::EffectWatch;
 pub use epoll::Epoll;
 pub use futex::Waiter;
 pub use limit::Limits;
@@ -113,6 +115,9 @@ impl Kernel {
         self.observe_suspect();
         if self.used.is_some() {
             self.note_path();
+        }
+        if !self.effect_watches.is_empty() {
+            self.note_effects();
         }
         let number = self.call.number;
         if number == SYS_prctl && self.call.argument::<i32>(0) == crate::guest::OPTION {

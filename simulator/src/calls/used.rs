@@ -21,13 +21,7 @@ impl Kernel {
             SYS_renameat | SYS_renameat2 => (first as i32, second),
             _ => return,
         };
-        let Ok(path) = self.memory.read_string(Pointer::new(path)) else { return };
-        let mut path = PathBuf::from(OsString::from_vec(path));
-        if path.is_relative() {
-            let link = if directory == AT_FDCWD { "cwd".to_owned() } else { format!("fd/{directory}") };
-            let Ok(start) = fs::read_link(format!("/proc/{}/{link}", self.current)) else { return };
-            path = start.join(path);
-        }
+        let Some(path) = self.path_argument(directory, path) else { return };
         let is_opened = [SYS_open, SYS_openat, SYS_execve, SYS_execveat].contains(&self.call.number);
         if let Some(used) = self.used.as_mut().filter(|_| path.is_absolute()) {
             if [SYS_rename, SYS_renameat, SYS_renameat2].contains(&self.call.number) {
@@ -37,6 +31,20 @@ impl Kernel {
             }
             *used.paths.entry(path).or_default() |= is_opened;
         }
+    }
+
+    /// Returns the path at this address. A relative one follows the path of a directory's descriptor.
+    pub(super) fn path_argument(&mut self, directory: i32, address: u64) -> Option<PathBuf> {
+        let path = self.read_path(address)?;
+        if path.is_absolute() {
+            return Some(path);
+        }
+        let link = if directory == AT_FDCWD { "cwd".to_owned() } else { format!("fd/{directory}") };
+        Some(fs::read_link(format!("/proc/{}/{link}", self.current)).ok()?.join(path))
+    }
+
+    pub(super) fn read_path(&mut self, address: u64) -> Option<PathBuf> {
+        Some(OsString::from_vec(self.memory.read_string(Pointer::new(address)).ok()?).into())
     }
 }
 

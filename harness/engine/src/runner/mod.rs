@@ -30,6 +30,7 @@ pub use event::{Observer, Phase, Progress, RunEvent, SetupProgress};
 pub use recovery::service::wait_for_service;
 #[doc(hidden)]
 pub use recovery::service::{KEY as PROBE_KEY, PLAIN_KEY as PLAIN_PROBE_KEY};
+pub use setup::kept::{SAVED_SETUPS, save_setups};
 pub use setup::offered::offered;
 pub use setup::readiness::{NotUp, await_cluster};
 pub use setup::summary::{OR_MORE, summary};

@@ -1,7 +1,7 @@
 //! Turns the record of a run into the inputs of the simulator.
 
 use super::{
-    COMMAND, FOLDER, JOB, PROGRAM, Record, host,
+    COMMAND, FOLDER, JOB, PROGRAM, Record, SETUPS, host,
     job::Job,
     project::{self, Project},
     record::PackStep,
@@ -42,6 +42,7 @@ pub(super) fn simulation_of(record: &Record) -> io::Result<Simulation> {
     let named = entries.map(|entry| entry.path()).filter(|entry| is_named(entry) && !is_own(entry));
     let mut mounts = Vec::from_iter(BTreeSet::from_iter(named).into_iter().map(|path| (path.clone(), path)));
     mounts.push((program::path()?, PROGRAM.into()));
+    mounts.extend(record.kept_setups.clone().map(|folder| (folder, SETUPS.into())));
     mounts.extend(host::real_home().map(|home| (home, host::HOME.into())));
     let containers = test.conventions().layouts.containers;
     mounts.extend(BTreeSet::from_iter(containers.values().map(|it| (it.root(), it.root_in_simulation()))));

@@ -1,12 +1,12 @@
 //! The first program of a simulation.
 
-use super::{JOB, Message, job::Job};
+use super::{JOB, Message, SETUPS, job::Job};
 use crate::{
     exit::{Exit, Failure},
     nemesis::PlannedFault,
     runner::{Observer, RunEvent, SetupProgress},
     store::read_json,
-    test::RunSpec,
+    test::{RunSpec, SetupUse},
 };
 use std::{path::Path, sync::Arc, time::Instant};
 
@@ -38,7 +38,10 @@ pub fn inside(
         return Err(Failure::bad_input("this command is a part of `test --deterministic`".to_owned()));
     }
     let job = read_json::<Job>(Path::new(JOB)).inspect(|job| job.marks.clone().install());
-    let job = job.and_then(|job| job.open()).map_err(Failure::trouble);
+    let mut job = job.and_then(|job| job.open()).map_err(Failure::trouble);
+    if let Ok((test, _)) = &mut job {
+        test.kept_setups = (test.setups == SetupUse::Kept).then(|| SETUPS.into());
+    }
     if job.as_ref().is_ok_and(|(test, _)| test.has_one_cpu) {
         simulator::guest::use_one_processor().map_err(Failure::trouble)?;
     }

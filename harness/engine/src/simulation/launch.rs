@@ -1,6 +1,6 @@
 //! The settings of a simulation that are no part of its test.
 
-use super::{Checkpoints, Request, cpu::CpuMeter};
+use super::{Checkpoints, Request, Setups, cpu::CpuMeter};
 use crate::disk::Keeping;
 
 /// A disk reads the time of a [`Keeping`] a few calls before it reads the clock. No checkpoint may lie between the two.
@@ -13,6 +13,7 @@ pub struct Launch {
     /// The pool for a test that has [`branching`](crate::test::RunSpec::branching).
     pub checkpoints: Option<Checkpoints>,
     pub meter: CpuMeter,
+    pub setups: Setups,
 }
 
 /// The way in which a replay differs from a plain run of its test.

@@ -20,6 +20,7 @@ mod outside;
 pub mod pack;
 mod project;
 mod record;
+mod setups;
 mod stopped;
 mod supervisor;
 
@@ -28,6 +29,7 @@ pub use inside::inside;
 pub use launch::{Launch, Variation};
 pub use outside::{Simulated, run, run_with_rules};
 pub use record::{Record, Start, first_difference, have_same_history};
+pub use setups::Setups;
 pub use simulator::START_NS;
 pub use stopped::StoppedNode;
 pub use supervisor::supervise;
@@ -47,6 +49,7 @@ pub const COMMAND: &str = "simulate";
 const FOLDER: &str = "/tmp/.whitewater";
 const PROGRAM: &str = "/tmp/.whitewater/whitewater";
 const JOB: &str = "/tmp/.whitewater/job.json";
+const SETUPS: &str = "/tmp/.whitewater/setups";
 const RUNS: &str = "/tmp/.whitewater/runs";
 /// Each simulation gets these folders from the kernel.
 const OF_KERNEL: [&str; 3] = ["/proc", "/sys", "/dev"];

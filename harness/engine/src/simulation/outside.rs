@@ -1,11 +1,12 @@
 //! Starts the simulation of a test, follows it, and completes the run's folder.
 
 use super::{
-    Launch, Message, Record, Start, StoppedNode, Variation,
+    Launch, Message, Record, SETUPS, Start, StoppedNode, Variation,
     checkpoints::{Course, Lease},
     lack,
     link::Link,
     project::Project,
+    setups::Kept,
     stopped,
 };
 use crate::{
@@ -16,7 +17,7 @@ use crate::{
     runner::{self, Observer, RunEvent},
     store::{RunDir, read_json, save_json},
     system::LogRules,
-    test::{Pacing, RunSpec, Test},
+    test::{Pacing, Packing, RunSpec, SetupUse, Test},
     verdict::{Evidence, Harm, Trouble, TroubleKind},
 };
 use nix::{
@@ -118,6 +119,7 @@ pub struct Simulated {
     /// The inputs, without a fingerprint.
     record: Record,
     link: Link,
+    _kept_setups: Option<Kept>,
     in_progress: Option<fs::File>,
 }
 
@@ -147,6 +149,13 @@ impl Simulated {
             Variation::Timeline(request) => record.timeline = Some(request),
         }
         let run = RunDir::create(&test, SystemTime::now()).map_err(|error| unsaved(&RunDir::new(&test.out), &error))?;
+        let mut kept = None;
+        if test.setups == SetupUse::Kept && test.packing == Packing::Uses {
+            record.kept_setups = Some(SETUPS.into());
+        } else if test.setups == SetupUse::Kept {
+            kept = launch.setups.for_simulation(&test, &record);
+            record.kept_setups = kept.as_ref().map(|kept| kept.path().to_owned());
+        }
         let lease = lease(&test, &mut record, launch).map_err(|error| unsaved(&run, &error))?;
         save_inputs(&test, &record, &run)?;
         let link = match lease {
@@ -162,6 +171,7 @@ impl Simulated {
             has_runner_failed: false,
             record,
             link,
+            _kept_setups: kept,
         })
     }
 

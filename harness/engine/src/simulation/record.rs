@@ -1,6 +1,6 @@
 //! The inputs and the fingerprint of a deterministic run, and the comparison of two such runs.
 
-use super::{JOB, PROGRAM, environment::Environment, host, job::Job, pack::Manifest, project::Project};
+use super::{JOB, PROGRAM, SETUPS, environment::Environment, host, job::Job, pack::Manifest, project::Project};
 use crate::{
     disk::Keeping,
     nemesis::{Cue, PlannedFault},
@@ -47,6 +47,9 @@ pub struct Record {
     pub(super) keeping: Option<Keeping>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) timeline: Option<Request>,
+    /// The folder with the results of the nodes' setups. It may be gone after the run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) kept_setups: Option<PathBuf>,
     #[doc(hidden)]
     #[serde(default)]
     pub start: Start,
@@ -124,9 +127,15 @@ impl Record {
             pack_step,
             keeping: None,
             timeline: None,
+            kept_setups: None,
             start: Start::Cold,
             no_checkpoint: None,
         })
+    }
+
+    /// Returns the record of a plain run of another job, with the same project and the same variables.
+    pub(super) fn for_job(&self, job: Job) -> Record {
+        Record { job, pack_step: None, keeping: None, timeline: None, kept_setups: None, ..self.clone() }
     }
 
     /// # Errors
@@ -249,6 +258,9 @@ impl Record {
         let is_changed = |(path, hash): &(&String, &String)| new.inputs.get(*path).is_some_and(|now| now != *hash);
         let name = |(path, _): (&String, _)| match path.as_str() {
             PROGRAM => "the program whitewater".to_owned(),
+            _ if let Some(node) = Path::new(path).strip_prefix(SETUPS).ok().and_then(Path::parent) => {
+                format!("the result of the setup of {}", node.display())
+            }
             _ => path.clone(),
         };
         // The job has the settings of the simulation, whose paths and format may change without an effect.
@@ -256,6 +268,7 @@ impl Record {
         let (private, public): (Vec<_>, Vec<_>) =
             changed.partition(|(path, _)| new.inputs[*path].starts_with(TIME_ONLY));
         let mut changes = Vec::from_iter(public.into_iter().map(name));
+        changes.dedup();
         let is_other_file =
             self.job.system_text != earlier.job.system_text && self.pack_step != Some(PackStep::Unpacked);
         changes.extend(is_other_file.then(|| "the system file".to_owned()));

@@ -1,6 +1,6 @@
 //! The optional parts of a system.
 
-use super::{Auditor, BoxFuture, DataFiles, Hook, InnerFaults, LogRules, Membership, NodeSpec, StatusPoller};
+use super::{Auditor, BoxFuture, DataFiles, Hook, InnerFaults, LogRules, Membership, NodeSpec, Setup, StatusPoller};
 use crate::{
     checker::{CheckResult, replicas::Dump},
     client::Endpoint,
@@ -66,6 +66,11 @@ pub trait Startup: Sync {
     /// Returns a file that appears when the first command of a node has set it up, and goes on to start it. Returns `None`
     /// if the command starts it at once.
     fn setup_mark(&self, _test: &RunSpec, _node: &NodeSpec) -> Option<PathBuf> {
+        None
+    }
+
+    /// Returns the setup of a node, if it has one whose result other runs may use.
+    fn setup(&self, _test: &RunSpec, _node: &NodeSpec) -> Option<Setup> {
         None
     }
 

@@ -12,6 +12,7 @@ mod membership;
 mod poller;
 mod profile;
 mod program;
+mod setup;
 mod spec;
 
 pub use crate::log_rules::{Crashes, LogMatch, LogRules, Pattern};
@@ -30,6 +31,7 @@ pub use membership::{Change, Joining, Membership};
 pub use poller::StatusPoller;
 pub use profile::Profile;
 pub use program::{Program, missing};
+pub use setup::Setup;
 pub use spec::{Condition, Hook, Restart, RoleSpec, StopProcess, SystemSpec};
 
 use crate::{

@@ -33,6 +33,8 @@ pub struct SystemSpec {
     /// Whether the nodes form a cluster without any other step, and have the same command at each start. Only then
     /// can faults hit their first start.
     pub starts_unaided: bool,
+    /// Whether a node may have a [`Setup`](super::Setup).
+    pub has_setup: bool,
     /// The settings of nodes that speak Maelstrom's protocol.
     pub maelstrom: Option<Maelstrom>,
 

@@ -3,7 +3,10 @@
 use super::{Ability, Test};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 use serde_json::value::RawValue;
-use std::ops::{Deref, DerefMut};
+use std::{
+    ops::{Deref, DerefMut},
+    path::PathBuf,
+};
 
 /// The settings of the released [`Test`], and all others. It is saved as `test.json`, and goes whole into simulations,
 /// replays and the trials of a search. The default of a new field has to mean what runs without that field did.
@@ -27,6 +30,11 @@ pub struct RunSpec {
     /// The names of the [features](crate::features) that the run uses, in alphabetical order.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub features: Vec<String>,
+    #[serde(skip_serializing_if = "SetupUse::is_own")]
+    pub setups: SetupUse,
+    /// The folder with the kept results of the nodes' setups, as the runner sees it.
+    #[serde(skip)]
+    pub kept_setups: Option<PathBuf>,
     /// The nemeses that need no effect: those that had none in the failure that this run replays, or those that its schedule
     /// calls optional. It is no input of a simulation.
     #[serde(skip)]
@@ -34,6 +42,25 @@ pub struct RunSpec {
     /// Allows a simulation to use checkpoints. It is no input of the simulation, and `None` is a cold start.
     #[serde(skip)]
     pub branching: Option<Branching>,
+}
+
+/// Where the data that a system file's `setup` writes comes from.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum SetupUse {
+    /// Each node runs its setup.
+    #[default]
+    Own,
+    /// A node gets the data of another run, if its setup allows that.
+    Kept,
+    /// The run only makes that data.
+    Saving,
+}
+
+impl SetupUse {
+    fn is_own(&self) -> bool {
+        *self == SetupUse::Own
+    }
 }
 
 /// The wishes of a test that may start from a checkpoint.

@@ -18,6 +18,7 @@ use crate::{
     exit::{Exit, Failure},
     parallel::threads,
     series::{Headroom, Keep, Series},
+    simulation::Setups,
 };
 use std::{
     collections::BTreeMap,
@@ -126,6 +127,7 @@ impl<'a> Search<'a> {
         (series.keep, series.is_verbose) = (Keep::All, false);
         (series.processor_share, series.jobs_max) = (PROCESSOR_SHARE, JOBS_MAX.max(threads()));
         self.branches.pool = series.checkpoints.are_on().then(|| series.checkpoints.clone());
+        series.setups = Setups::of_search(self.trials_folder());
         self.state.is_finished = false;
         self.state.counts_trials = self.budget.counts_trials();
         self.state.requires_assertions = self.variants.first().usual.requires_assertions;

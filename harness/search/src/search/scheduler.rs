@@ -85,6 +85,7 @@ impl Scheduler {
             }
             equip(&mut trial.test, &trial.faults);
             draw.make_cheaper(&mut trial);
+            draw.choose_setups(&mut trial);
             let starts = &mut self.corpus.starts;
             starts.share(&mut trial, slot.source.needs(), draw, &busy);
             let Some(expected) = cost(&trial, starts.branch_time(&trial)) else { continue };

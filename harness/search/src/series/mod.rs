@@ -20,7 +20,7 @@ use crate::{
     future::BoxFuture,
     nemesis::PlannedFault,
     parallel::threads,
-    simulation::{Checkpoints, Launch, cpu::CpuMeter},
+    simulation::{Checkpoints, Launch, Setups, cpu::CpuMeter},
     store::RunDir,
     symptom::Symptom,
     test::RunSpec,
@@ -88,6 +88,7 @@ pub struct Series {
     pub is_verbose: bool,
     /// The pool for the tests that have [`RunSpec::branching`].
     pub checkpoints: Checkpoints,
+    pub(crate) setups: Setups,
     pub(crate) host: Arc<dyn Host>,
     interrupt: watch::Receiver<bool>,
     start: Instant,
@@ -112,6 +113,7 @@ impl Series {
             wanted,
             is_verbose: true,
             checkpoints: Checkpoints::new(None),
+            setups: Setups::default(),
             host,
             interrupt,
             start,
@@ -122,7 +124,7 @@ impl Series {
     /// Returns a silent series with the same host, for tests that a strategy needs before it can go on.
     pub(crate) fn beside(&self) -> io::Result<Series> {
         let series = Series::new(Arc::clone(&self.host), self.interrupt.clone(), Keep::All)?;
-        Ok(Series { is_verbose: false, checkpoints: self.checkpoints.clone(), ..series })
+        Ok(Series { is_verbose: false, checkpoints: self.checkpoints.clone(), setups: self.setups.clone(), ..series })
     }
 
     /// As [`Series::beside`], for a last test that has to run even after an interruption.
@@ -161,6 +163,7 @@ impl Series {
                     variation: strategy.variation(),
                     checkpoints: Some(self.checkpoints.clone()),
                     meter: in_trees.clone(),
+                    setups: self.setups.clone(),
                 };
                 let run = self.host.launch(proposal.test.clone(), proposal.faults.clone(), is_stopped, launch);
                 let signals = Signals {

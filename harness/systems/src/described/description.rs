@@ -226,6 +226,8 @@ pub struct NodeDescription {
     pub(super) join_command: Option<CommandLine>,
     /// Prepares each node before it is started for the first time.
     pub setup: Option<CommandLine>,
+    /// Whether a search may give its trials the data that `setup` has written in another run. The default is true.
+    pub(super) keep_setup: Option<bool>,
     /// The texts of files that are written into the node's data folder before `setup`, by name.
     #[serde(default)]
     pub files: BTreeMap<String, Template>,
@@ -321,6 +323,10 @@ pub struct NodeDescription {
 }
 
 impl NodeDescription {
+    pub(super) fn has_setup_to_keep(&self) -> bool {
+        self.setup.is_some() && self.keep_setup != Some(false)
+    }
+
     /// Returns all commands, each with the keys that lead to it.
     pub(super) fn commands(&self) -> Vec<(Vec<&str>, &CommandLine)> {
         let ready = if let Ready::Command(command) = &self.ready { Some(command) } else { None };

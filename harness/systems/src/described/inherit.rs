@@ -58,6 +58,7 @@ impl NodeDescription {
             }
             self.root = self.root.take().or_else(|| first.root.clone());
             self.setup = self.setup.take().or_else(|| first.setup.clone());
+            self.keep_setup = self.keep_setup.or(first.keep_setup);
             self.peers = self.peers.take().or_else(|| first.peers.clone());
             self.separator = self.separator.take().or_else(|| first.separator.clone());
             self.stop_signal = self.stop_signal.or(first.stop_signal);

@@ -44,7 +44,7 @@ use crate::{
     store::RunDir,
     system::{
         Auditor, BoxFuture, Capabilities, Change, Hook, Inspector, Joining, LogRules, Membership, NodeSpec, NodeStatus,
-        Operator, Profile, Program, Startup, StatusPoller, System, SystemSpec, UserPrograms,
+        Operator, Profile, Program, Setup, Startup, StatusPoller, System, SystemSpec, UserPrograms,
     },
     test::{RaftSettings, RunSpec, Test},
     view,
@@ -344,6 +344,10 @@ impl Startup for DescribedSystem {
     fn setup_mark(&self, test: &RunSpec, node: &NodeSpec) -> Option<PathBuf> {
         let start = self.start(test, node);
         start.has_preparation().then(|| start.prepared())
+    }
+
+    fn setup(&self, test: &RunSpec, node: &NodeSpec) -> Option<Setup> {
+        self.start(test, node).setup()
     }
 
     fn hook_command(&self, hook: Hook, position: usize, test: &RunSpec, node: &NodeSpec) -> Option<Command> {

@@ -26,6 +26,7 @@ pub(super) fn of(name: String, description: &Description) -> SystemSpec {
         log_rules: description.logs.clone(),
         takes_long_numbers: description.cluster.long_numbers,
         starts_unaided: starts_unaided(description),
+        has_setup: description.nodes().any(|(_, node)| node.has_setup_to_keep()),
         command_rules: CommandRules {
             on: roles_of_commands.first().cloned(),
             timeout: commands.timeout.map_or(CommandRules::default().timeout, |Span(time)| time),

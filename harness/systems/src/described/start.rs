@@ -6,6 +6,7 @@
 use super::{command::CommandLine, description::NodeDescription, template::Values};
 use crate::{
     shell::quote,
+    system::Setup,
     view::{self, BOOT_MARK, SETUP_MARK},
 };
 use std::{
@@ -33,24 +34,69 @@ pub struct Start<'a> {
 impl Start<'_> {
     /// Returns the command of the main process.
     pub fn main(&self) -> Command {
-        let NodeDescription { command, first_command, join_command, setup, files, .. } = self.description;
+        let NodeDescription { command, first_command, join_command, setup, .. } = self.description;
         let command = join_command.as_ref().filter(|_| self.joins).unwrap_or(command);
         if !self.has_preparation() {
             return self.command(self.words(command));
         }
         let prepared = quote(self.prepared());
         let mut script = format!("set -e\nif [ -e {prepared} ]; then exec {}; fi\n", self.line(command));
-        for (name, text) in files {
-            let (path, text) = (quote(self.data.join(name)), quote(text.fill(&self.values)));
-            script += &format!("mkdir -p \"$(dirname {path})\"\nprintf %s {text} > {path}\n");
-        }
-        if let Some(setup) = setup {
-            script += &format!("(exec {})\n", self.line(setup));
+        if setup.is_some() {
+            let kept = quote(Setup::folder(self.data));
+            script += &format!("if [ -e {kept} ]; then\n{}else\n{}fi\n", self.unpacking(), self.preparation(self.data));
             script += &format!("if [ -e {BOOT_MARK} ] && [ -w /run ]; then printf %s {prepared} > {SETUP_MARK}; fi\n");
+        } else {
+            script += &self.preparation(self.data);
         }
         let first = first_command.as_ref().filter(|_| self.is_first && !self.joins).unwrap_or(command);
         script += &format!(": > {prepared}\nexec {}\n", self.line(first));
         self.shell(script)
+    }
+
+    /// Returns the setup of the node, if other runs may use its result.
+    pub fn setup(&self) -> Option<Setup> {
+        if !self.description.has_setup_to_keep() {
+            return None;
+        }
+        // The real path of the data differs between runs, and no setup is told it.
+        let mut inputs = self.preparation(Path::new(""));
+        for (name, value) in &self.description.environment {
+            inputs += &format!("{name}={}\n", quote(value.fill(&self.values)));
+        }
+        let archive = quote(Setup::folder(self.data).join(Setup::DATA));
+        Some(Setup {
+            digest: format!("{:016x}", simulator::digest(inputs.as_bytes())),
+            command: self.shell(format!("set -e\n{}", self.preparation(self.data))),
+            archive_command: self.shell(format!("command -p tar -cf {archive} -C {} .", quote(self.data))),
+        })
+    }
+
+    /// Returns the lines of a script that write the files into a folder, and run the setup.
+    fn preparation(&self, data: &Path) -> String {
+        let mut script = String::new();
+        for (name, text) in &self.description.files {
+            let (path, text) = (quote(data.join(name)), quote(text.fill(&self.values)));
+            script += &format!("mkdir -p \"$(dirname {path})\"\nprintf %s {text} > {path}\n");
+        }
+        if let Some(setup) = &self.description.setup {
+            script += &format!("(exec {})\n", self.line(setup));
+        }
+        script
+    }
+
+    /// Returns the lines that replace those, if another run has made the data. The node's `PATH` may lack these programs.
+    fn unpacking(&self) -> String {
+        let folder = Setup::folder(self.data);
+        let [archive, stdout, stderr, pause] = Setup::FILES.map(|name| quote(folder.join(name)));
+        format!(
+            "command -p tar -xpf {archive} -C {data}\n\
+             command -p cat {stdout}\n\
+             command -p cat {stderr} >&2\n\
+             command -p sleep \"$(command -p cat {pause})\"\n\
+             command -p rm -r {folder}\n",
+            data = quote(self.data),
+            folder = quote(&folder),
+        )
     }
 
     /// Returns the command of another process, which waits until the node is prepared.

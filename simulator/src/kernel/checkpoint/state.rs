@@ -56,6 +56,7 @@ impl Kernel {
             unwinder: self.unwinder.clone(),
             usable_processors: self.usable_processors,
             ticks: self.ticks,
+            effect_watches: self.effect_watches.clone(),
             // A tree has none of these at a break, besides the log, which each branch begins anew.
             used: None,
             log: None,

@@ -1,5 +1,6 @@
 //! The phase of a run between the start of the nodes and the workload.
 
+pub(super) mod kept;
 pub(super) mod offered;
 pub(super) mod preparation;
 pub(super) mod readiness;

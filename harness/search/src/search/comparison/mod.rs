@@ -12,7 +12,7 @@ use crate::{
     series::{Outcome, Proposal, Series},
     simulation::Start,
     store::{RunDir, replace_json},
-    test::{Equipment, NetworkKind, RunSpec, Test},
+    test::{Equipment, NetworkKind, RunSpec, SetupUse, Test},
     verdict::{Accusation, Evidence, Identity, Trouble, has_outcome},
 };
 use inquiry::{Inquiry, calm_simulations};
@@ -58,6 +58,7 @@ impl Comparison {
         // A shared start has clocks for the faults of other trials, and the machine may be unable to change real ones.
         real.equipment.remove(&Equipment::Clocks);
         real.branch_seed = None;
+        real.setups = SetupUse::Own;
         real.has_one_cpu = false;
         real.branching = None;
         real

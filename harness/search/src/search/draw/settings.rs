@@ -3,7 +3,7 @@
 use super::{Chance, Draw, load::PLAIN_RATE, patterns::Data};
 use crate::{
     search::{Settings, Space, Trial},
-    test::{ANY_READS, KeepData, VALUE_BYTES},
+    test::{ANY_READS, KeepData, SetupUse, VALUE_BYTES},
 };
 use rand::{RngExt, seq::IndexedRandom};
 use std::time::Duration;
@@ -18,6 +18,11 @@ const BEARABLE_VALUE_BYTES: u64 = 4096;
 const MOVING_CLIENTS: usize = 2;
 /// The commands of an application that run at a time, and that start in a second. Two can race, and each start costs much.
 const PLAIN_COMMANDS: usize = 2;
+/// One of so many trials runs its own setups.
+const OWN_SETUP_PARTS: u64 = 8;
+/// Each variant needs its own results of the setups. It costs several starts to make them, and a search may have only a few
+/// trials of each variant.
+const SETUP_TURNS_MIN: u64 = 8;
 
 impl Draw<'_> {
     /// Draws the settings of the cluster, and the workload unless one is given.
@@ -57,6 +62,17 @@ impl Draw<'_> {
             settings.value_bytes = Some(bytes);
         }
         settings
+    }
+
+    /// Lets most trials use the kept results of the nodes' setups. The others show what depends on a setup's random choices.
+    pub fn choose_setups(&self, trial: &mut Trial) {
+        if !self.space.system.spec().has_setup || trial.prefix_ns.is_some() {
+            return;
+        }
+        let turns = self.space.usual.variant.as_ref().map(|name| self.state.turns.get(name).copied().unwrap_or(0));
+        let is_worthwhile = turns.is_none_or(|turns| turns >= SETUP_TURNS_MIN);
+        let is_own = (turns.unwrap_or(self.number) + 1).is_multiple_of(OWN_SETUP_PARTS);
+        trial.test.setups = if is_worthwhile && !is_own { SetupUse::Kept } else { SetupUse::Own };
     }
 }
 
