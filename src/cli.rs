@@ -3,7 +3,7 @@
 use clap::{Args, ValueEnum};
 use node::server::ByteSize;
 use std::{fmt, path::PathBuf, str::FromStr};
-use whitewater_engine::{nemesis::Targets, simulation::Checkpoints};
+use whitewater_engine::nemesis::Targets;
 use whitewater_model::{checker::Budget, disk::FileSystem, exit::Exit, test::NetworkKind};
 use whitewater_plan::{Options, config::Span};
 use whitewater_search::series::Slice;
@@ -323,7 +323,7 @@ pub struct ExplainOptions {
     #[arg(long, value_name = "FILE", conflicts_with_all = ["at", "key"])]
     pub capture: Option<PathBuf>,
     #[command(flatten)]
-    pub checkpoints: CheckpointOptions,
+    pub _checkpoints: CheckpointOptions,
     /// Also print each replay, and the messages and file operations between the steps
     #[arg(long)]
     pub verbose: bool,
@@ -332,18 +332,11 @@ pub struct ExplainOptions {
     pub format: Format,
 }
 
-/// Options of the commands that use checkpoints.
+/// An option of earlier versions, which has no effect.
 #[derive(Clone, Copy, Debug, Default, Args)]
 pub struct CheckpointOptions {
-    /// The memory for checkpoints, with which deterministic runs skip a beginning that they share, such as 512MiB; 0 turns them off [default: a quarter of the free memory, at most 4GiB]
-    #[arg(long, value_name = "SIZE")]
-    checkpoint_memory: Option<ByteSize>,
-}
-
-impl CheckpointOptions {
-    pub fn pool(self) -> Checkpoints {
-        Checkpoints::new(self.checkpoint_memory.map(|size| size.0))
-    }
+    #[arg(long = "checkpoint-memory", value_name = "SIZE", hide = true)]
+    _checkpoint_memory: Option<ByteSize>,
 }
 
 /// Options of `compare`.
@@ -440,7 +433,7 @@ pub struct ShrinkOptions {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=64))]
     pub jobs: Option<u16>,
     #[command(flatten)]
-    pub checkpoints: CheckpointOptions,
+    pub _checkpoints: CheckpointOptions,
     /// Where to make the folder with the result [default: beside RUN]
     #[arg(long, value_name = "DIR")]
     pub out: Option<PathBuf>,

@@ -9,7 +9,7 @@ use nix::{
     sys::statvfs::{FsFlags, statvfs},
     unistd::pivot_root,
 };
-use simulator::{Refusal, SCRATCH_SOURCE};
+use simulator::Refusal;
 use std::{
     env,
     ffi::OsString,
@@ -203,7 +203,7 @@ pub fn set_propagation(kind: MsFlags) -> io::Result<()> {
 
 /// Mounts an empty tmpfs on a folder.
 pub fn mount_memory(folder: &Path, options: &str) -> io::Result<()> {
-    Ok(mount(Some(SCRATCH_SOURCE), folder, Some("tmpfs"), MsFlags::MS_NOSUID | MsFlags::MS_NODEV, Some(options))?)
+    Ok(mount(Some("whitewater"), folder, Some("tmpfs"), MsFlags::MS_NOSUID | MsFlags::MS_NODEV, Some(options))?)
 }
 
 /// Shows a folder at a target that exists. All changes go to the folder [`CHANGES`] in `layer`.
@@ -212,7 +212,6 @@ pub(crate) fn mount_overlay(lower: &File, layer: &Path, target: &Path) -> io::Re
     let work = layer.join("work");
     fs::create_dir_all(&changes)?;
     fs::create_dir(&work)?;
-    // A checkpoint finds the layers by the paths in the options.
     let original = layer.join("lower");
     fs::create_dir(&original)?;
     mount(Some(&path_of(lower)), &original, None::<&str>, MsFlags::MS_BIND, None::<&str>)?;

@@ -72,7 +72,6 @@ impl Fingerprint {
 }
 
 /// A fingerprint while its simulation runs.
-#[derive(Clone)]
 pub(crate) struct Recorder {
     hash: u64,
     pub so_far: Fingerprint,

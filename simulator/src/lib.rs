@@ -15,8 +15,6 @@
 
 #![cfg_attr(not(any(target_arch = "x86_64", target_arch = "aarch64")), allow(dead_code))]
 
-#[doc(hidden)]
-pub mod branch;
 #[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
 mod calls;
 mod change;
@@ -54,7 +52,5 @@ pub use probes::{
 #[doc(hidden)]
 pub use refusal::Refusal;
 pub use runtime::Runtime;
-#[doc(hidden)]
-pub use simulation::SCRATCH_SOURCE;
 pub use simulation::{Cue, End, FILE_BYTES_MAX, MEMORY_BYTES_MAX, Outcome, PRIVATE_FOLDERS, Simulation};
 pub use stacks::{CodeFile, CodePlace, Stacks};

@@ -5,9 +5,6 @@ use std::{collections::BTreeMap, ffi::OsString, io, path::PathBuf};
 
 /// The folders that are empty at the start of a simulation. Their files are in memory, and end with it.
 pub const PRIVATE_FOLDERS: [&str; 4] = ["/tmp", "/var/tmp", "/dev/shm", "/run"];
-/// The source of a tmpfs that was mounted for one simulation, in its user namespace. Checkpoints roll back no other file
-/// system from before the start.
-pub const SCRATCH_SOURCE: &str = "whitewater";
 /// The size of each private folder.
 pub const FILE_BYTES_MAX: u64 = 4 << 30;
 /// The private memory of all processes together.

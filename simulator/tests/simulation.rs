@@ -1,7 +1,5 @@
 //! Runs programs in the simulator: compares them with the real kernel, and with themselves.
 
-mod branches;
-
 use std::{
     env,
     io::{self, Write},

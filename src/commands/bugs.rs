@@ -96,7 +96,7 @@ fn search_all(options: &BugsOptions, bugs: &[String]) -> Result<Exit, Failure> {
             pack: false,
             jobs,
             slice: None,
-            checkpoints: CheckpointOptions::default(),
+            _checkpoints: CheckpointOptions::default(),
             test,
             format,
         })?;

@@ -3,7 +3,6 @@
 
 use crate::{
     Failure,
-    cli::CheckpointOptions,
     interrupt::{self, is_interrupted},
 };
 use reports::Rendered;
@@ -98,13 +97,6 @@ pub fn interruptible<F: Future<Output = Result<T, Failure>>, T>(
 pub fn series(keep: Keep, jobs: u16) -> Result<Series, Failure> {
     let mut series = Program { shows_tests: false }.series(keep)?;
     series.jobs = Some(jobs.into());
-    Ok(series)
-}
-
-/// Returns a series of one test at a time that keeps all runs, with the user's limit for checkpoints.
-pub fn branching_series(checkpoints: CheckpointOptions) -> Result<Series, Failure> {
-    let mut series = series(Keep::All, 1)?;
-    series.checkpoints = checkpoints.pool();
     Ok(series)
 }
 

@@ -1,7 +1,7 @@
 //! `whitewater search`: runs many different short tests, and ends with a list of distinct findings.
 
 use super::{
-    carry_out::{branching_series, enter_world, folder, render, writable},
+    carry_out::{enter_world, folder, render, series, writable},
     replay::pack,
 };
 use crate::{
@@ -16,6 +16,7 @@ use std::path::{Path, PathBuf};
 use whitewater_engine::system::missing;
 use whitewater_model::words::plural;
 use whitewater_plan::{Options, TestOptions, config::Span, registry};
+use whitewater_search::series::Keep;
 use whitewater_search::{
     search::{self, Limits, Listener, Search, Space, State},
     series::Slice,
@@ -56,7 +57,7 @@ pub struct SearchOptions {
     #[arg(long, value_name = "K/N")]
     pub slice: Option<Slice>,
     #[command(flatten)]
-    pub checkpoints: CheckpointOptions,
+    pub _checkpoints: CheckpointOptions,
     #[command(flatten)]
     pub test: Options,
     /// Whether the search skips the runs of its saved tests, because the calling command prints only the findings.
@@ -138,7 +139,7 @@ pub fn search(options: &SearchOptions) -> Result<(State, PathBuf), Failure> {
     search.runs_saved_tests = !options.skips_saved_tests;
     let budget = options.trials.map_or(options.budget.to_string(), |trials| plural(trials, "trial", "trials"));
     eprintln!("seed {} · {} · {budget} · {}", search.state.seed, usual.system, folder.display());
-    search.run(&mut branching_series(options.checkpoints)?)?;
+    search.run(&mut series(Keep::All, 1)?)?;
     write_reports(&mut search.state, &folder)?;
     Ok((search.result()?, folder))
 }

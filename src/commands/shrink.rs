@@ -1,7 +1,7 @@
 //! `whitewater shrink`: searches for the smallest schedule that still causes a run's violation.
 
 use super::{
-    carry_out::{branching_series, enter_world, render, writable},
+    carry_out::{enter_world, render, series, writable},
     print,
 };
 use crate::{
@@ -21,6 +21,7 @@ use whitewater_model::{
     test::Test,
 };
 use whitewater_plan::{config::Span, recorded::Recorded, system_file};
+use whitewater_search::series::Keep;
 use whitewater_search::shrink::Shrinking;
 
 const BUDGET_MIN: Duration = Duration::from_secs(5);
@@ -60,7 +61,7 @@ pub fn search(options: &ShrinkOptions) -> Result<Found, Failure> {
     let wanted = Vec::from_iter(shrinking.wanted.iter().map(ToString::to_string)).join(" or ");
     eprintln!("seed {} · {} · looking for {wanted}", shrinking.test.seed, shrinking.whole());
     let tell_failure = |reason: &str| eprint!("{}", beside("a trial failed: ", reason));
-    let (shrunk, run) = match shrinking.run(&folder, branching_series(options.checkpoints)?, tell_failure)? {
+    let (shrunk, run) = match shrinking.run(&folder, series(Keep::All, 1)?, tell_failure)? {
         Ok(found) => found,
         Err(failures) => return Ok(Err(without_result(shrinking.budget, &failures))),
     };

@@ -17,18 +17,11 @@ pub struct SimulateOptions {
     run: Option<PathBuf>,
     /// The time of the simulation's monotonic clock at which it stops, in ns
     stop_at: Option<i64>,
-    /// Keep checkpoints, and read requests for runs with the same start from the standard input
-    #[arg(long, requires = "run", conflicts_with = "stop_at")]
-    tree: bool,
 }
 
 pub fn run(options: &SimulateOptions) -> Result<Exit, Failure> {
     if let Some(run) = &options.run {
-        if options.tree {
-            simulation::serve(&RunDir::new(run));
-        } else {
-            simulation::supervise(&RunDir::new(run), options.stop_at);
-        }
+        simulation::supervise(&RunDir::new(run), options.stop_at);
         return Ok(Exit::Valid);
     }
     simulation::inside(|test, faults, observer| {

@@ -51,8 +51,7 @@ fn replays_find_the_lost_file_that_a_check_needs() {
     );
     assert!(!recorded.contains("the cause"), "{recorded}");
 
-    let first = system.run("explain latest --budget 1h", 0);
-    assert!(!first.contains("a run with checkpoints was not the same"), "{first}");
+    system.run("explain latest --budget 1h", 0);
     let cause = &explained(&system)["crash"]["replays"]["cause"];
     assert_eq!(cause.as_array().map(Vec::len), Some(1), "{cause}");
     let again = system.run("explain latest", 0);

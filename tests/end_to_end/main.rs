@@ -15,8 +15,6 @@ mod blame;
 mod browser;
 mod bugs;
 mod check;
-#[cfg(target_arch = "x86_64")]
-mod checkpoints;
 mod clients;
 #[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
 mod clocks;

@@ -59,24 +59,6 @@ fn a_seed_fixes_the_trials_and_a_resumed_search_continues_them() {
 
 #[test]
 #[ignore = "needs a sandbox and Python"]
-fn trials_share_a_costly_start_and_have_the_fingerprints_of_cold_ones() {
-    let system =
-        single("if not os.path.exists(DATA + '/log'): [os.stat(DATA) for _ in range(40000)]\nserve(on_disk())");
-    let search =
-        format!("search --system system.toml --workload set --nemesis kill,pause --rate 10 {REPEATABLE} --trials 10");
-    let said = system.run(&search, 0);
-    let branching = &state(system.folder())["branching"];
-    if branching["refusal"].is_null() {
-        assert!(said.contains("went on from a checkpoint") && branching["confirmed"].as_u64() > Some(0), "{said}");
-    } else {
-        assert!(simulator::branch::Tree::check_machine().is_err() && said.contains("started cold"), "{said}");
-    }
-    assert!(!system.run(&format!("{search} --checkpoint-memory 0 --out cold"), 0).contains("went on from a"));
-    assert_eq!(log(&system.folder().join("runs")), log(&system.folder().join("cold")));
-}
-
-#[test]
-#[ignore = "needs a sandbox and Python"]
 fn each_action_has_an_early_try_and_the_verdict_names_one_that_never_succeeds() {
     let actions = "[actions]\ncompact = ['true']\nrepair = ['false']\n[client]";
     let system = single("serve(on_disk())").replace("system.toml", "[client]", actions);

@@ -19,6 +19,6 @@ pub mod world;
 
 use whitewater_model::{
     as_text, checker, clock, copy, crash, disk, exit, future, generator, history, launch, lock, log_rules, machine,
-    mask, memory, mounts, nearest, number, outcome, output, output_times, own_failure, parallel, pattern, program,
-    seed, span, statistics, store, test, threads, verdict, view, warnings, words,
+    mask, mounts, nearest, number, outcome, output, output_times, own_failure, pattern, program, seed, span,
+    statistics, store, test, threads, verdict, view, warnings, words,
 };

@@ -189,7 +189,6 @@ pub(crate) fn validated(
         idle_nemeses: Vec::new(),
         setups: SetupUse::Own,
         kept_setups: None,
-        branching: None,
     };
     let profile = system.profile(&test);
     if test.consistency.is_none() {

@@ -1,4 +1,4 @@
-//! Sentences on the use of checkpoints in a search.
+//! Sentences on the use of checkpoints, in the stored search of an earlier version.
 
 use crate::text::{count, plural};
 use whitewater_search::search::State;

@@ -41,7 +41,7 @@ struct ContextId {
     address: u64,
 }
 
-#[derive(Clone, Default)]
+#[derive(Default)]
 pub struct Aio {
     contexts: BTreeMap<ContextId, Context>,
     /// The requests that are not complete, by their tickets. Each belongs to one of the contexts.
@@ -50,7 +50,7 @@ pub struct Aio {
     submitted: u32,
 }
 
-#[derive(Clone, Default)]
+#[derive(Default)]
 struct Context {
     /// The limit for the pending requests and the events together.
     capacity: usize,
@@ -59,7 +59,6 @@ struct Context {
     waiters: Vec<Tid>,
 }
 
-#[derive(Clone)]
 struct Request {
     context: ContextId,
     /// The event, unless the answer is an error.

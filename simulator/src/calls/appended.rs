@@ -9,7 +9,7 @@ use nix::fcntl::OFlag;
 use rustc_hash::FxHashMap;
 use std::{collections::BTreeMap, fs::Permissions, os::unix::fs::PermissionsExt, path::PathBuf};
 
-#[derive(Clone, Default)]
+#[derive(Default)]
 pub struct Appended {
     /// See [`crate::Simulation::appended`].
     suffix: Option<&'static str>,

@@ -44,7 +44,7 @@ impl Kernel {
         let flags = self.flags_for_write(id, inode) | transfer.mode;
         let limit = self.call.write_limit.take().unwrap_or(usize::MAX);
         let bytes = Bytes::from(self.outgoing(transfer, limit)?);
-        let mut duplicate = &*self.file(id).duplicate;
+        let mut duplicate = &self.file(id).duplicate;
         let offset = match transfer.offset {
             _ if flags & O_APPEND != 0 => duplicate.metadata()?.len(),
             Some(offset) => offset,

@@ -6,7 +6,7 @@
 use super::error;
 use crate::{
     digest,
-    kernel::{Descriptor, Inode, Kernel, Reply, Stop},
+    kernel::{Descriptor, Inode, Kernel, Reply, Stop, parent_of},
     linux::{Pointer, Tid},
     net::HostId,
 };
@@ -45,7 +45,7 @@ impl Kernel {
         let (file, _) = self.find(descriptor)?;
         let proc = self.inodes.proc;
         let container = self.process().container;
-        let mut directory = &*self.file(file).duplicate;
+        let mut directory = &self.file(file).duplicate;
         let status = directory.metadata()?;
         // The real kernel gives the errors for other files and for deleted directories.
         if !status.is_dir() || status.nlink() == 0 {
@@ -58,7 +58,6 @@ impl Kernel {
                     let all = entries_from(directory, 0)?;
                     self.proc_entries_from(all, start, container)
                 }
-                None if status.ino() == ROOT_INODE_OF_PROC => return self.list_without_templates(buffer),
                 // `/proc` is sorted by number.
                 _ => return Err(Stop::Pass),
             }
@@ -117,14 +116,14 @@ impl Kernel {
             return process.container;
         }
         // Only the real kernel knows a zombie.
-        self.processes.get(&self.parent_of(pid)?)?.container
+        self.processes.get(&parent_of(pid)?)?.container
     }
 }
 
 /// Returns the entries from a position on, in their order.
 fn entries_from(directory: &File, start: u64) -> io::Result<Vec<Entry>> {
     let path = format!("/proc/self/fd/{}", directory.as_raw_fd());
-    let Inode { device, number: own } = Inode::from(&directory.metadata()?);
+    let own = directory.metadata()?.ino();
     let parent = fs::metadata(format!("{path}/..")).map_or(own, |parent| Inode::from(&parent).number);
     let mut entries = vec![
         Entry { position: 0, name: b".".into(), inode: own, kind: DT_DIR },
@@ -134,7 +133,7 @@ fn entries_from(directory: &File, start: u64) -> io::Result<Vec<Entry>> {
         let entry = entry?;
         let name = entry.file_name().into_vec();
         let position = FIRST_POSITION + (digest(&name) >> (u64::BITS - HASH_BITS));
-        let inode = Inode::from_real(device, entry.ino()).number;
+        let inode = entry.ino();
         entries.push(Entry { position, name, inode, kind: entry.file_type().map_or(DT_UNKNOWN, kind) });
     }
     entries.retain(|entry| entry.position >= start);

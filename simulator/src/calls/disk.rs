@@ -6,7 +6,7 @@
 use super::{error, map::MappedFile};
 use crate::{
     Change, FILE_BYTES_MAX, Moment, Report, Subject,
-    kernel::{FileId, Inode, Kernel, Question, Reply, Stop, journal},
+    kernel::{FileId, Inode, Kernel, Question, Reply, Stop},
     linux::Tid,
     net::HostId,
 };
@@ -14,10 +14,10 @@ use nix::{errno::Errno, libc::*};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The watched file systems, by their device.
-#[derive(Clone, Default)]
+#[derive(Default)]
 pub struct Disks(pub(super) BTreeMap<u64, Disk>);
 
-#[derive(Clone, Default)]
+#[derive(Default)]
 pub struct Disk {
     pub watch: FileId,
     /// The reports that the watcher has not read, each after its length.
@@ -68,7 +68,6 @@ impl Disks {
 
 impl Kernel {
     pub(super) fn add_watch(&mut self, device: u64, watch: FileId) {
-        journal::note_watch(device);
         self.disks.0.insert(device, Disk { watch, ..Disk::default() });
     }
 
@@ -232,7 +231,6 @@ impl Kernel {
 
     /// Notes that the current thread has changed something on a device.
     pub(super) fn note_user(&mut self, device: u64) {
-        self.inodes.note_write(device);
         let host = self.thread().host;
         if let Some(disk) = self.disks.0.get_mut(&device) {
             disk.users.insert(host);

@@ -13,7 +13,6 @@ use std::{
 const FLEETING: [&str; 2] = ["/dev", "/proc"];
 const LASTING: [&str; 2] = ["/dev/shm", "/proc/sys"];
 
-#[derive(Clone)]
 pub struct EffectWatch {
     address: Ipv4Addr,
     own_folders: Vec<PathBuf>,

@@ -15,7 +15,7 @@ struct Key {
     descriptor: Descriptor,
 }
 
-#[derive(Clone, Default)]
+#[derive(Default)]
 pub struct Epoll {
     interests: BTreeMap<Key, Interest>,
     /// The interests that may have events. Each is in `interests`.

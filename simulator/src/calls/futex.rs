@@ -9,7 +9,6 @@ use crate::{
 use nix::libc::*;
 use std::cell::OnceCell;
 
-#[derive(Clone)]
 pub struct Waiter {
     tid: Tid,
     word: Word,

@@ -6,7 +6,7 @@ use super::sync::Scope;
 use crate::{
     Change,
     clock::SECOND,
-    kernel::{Alarm, Descriptor, Handle, Inode, Kernel, Kind, Reply, Stop, journal},
+    kernel::{Alarm, Descriptor, Inode, Kernel, Kind, Reply, Stop},
     linux::{
         Pointer, Tid, descriptor,
         maps::{Backing, Maps, Region},
@@ -56,29 +56,16 @@ pub struct Map {
 pub fn maps(pid: Tid) -> Vec<Map> {
     let describe = |region: Region<'_>| {
         let Backing { offset, device, inode } = region.backing();
-        Map { addresses: region.addresses, inode: Inode::from_real(device, inode), offset }
+        Map { addresses: region.addresses, inode: Inode { device, number: inode }, offset }
     };
     Maps::of(pid).regions().filter(|region| region.rights.ends_with('s')).map(describe).collect()
 }
 
-#[derive(Clone)]
 pub struct MappedFile {
     /// Has its own position, and no locks.
-    file: Handle,
+    file: File,
     /// The pages as the watcher knows them, by their offset, once a map is writable. Missing ones have zeros.
     known: Option<BTreeMap<u64, Vec<u8>>>,
-}
-
-impl super::Disks {
-    pub fn handles(&mut self) -> impl Iterator<Item = &mut Handle> {
-        self.0.values_mut().flat_map(|disk| disk.mapped.values_mut()).map(|mapped| &mut mapped.file)
-    }
-
-    /// Returns the size of the copies of all mapped files.
-    pub fn copied_bytes(&self) -> u64 {
-        let copies = self.0.values().flat_map(|disk| disk.mapped.values()).flat_map(|mapped| &mapped.known);
-        copies.map(|pages| pages.len() as u64 * page_bytes()).sum()
-    }
 }
 
 impl MappedFile {
@@ -122,7 +109,7 @@ impl MappedFile {
         let mut writes = Vec::new();
         let mut block = vec![0; 32 * page_bytes];
         let mut next = range.start as i64;
-        while let Ok(start) = lseek(&*self.file, next, Whence::SeekData)
+        while let Ok(start) = lseek(&self.file, next, Whence::SeekData)
             && range.contains(&(start as u64))
             && let Ok(count @ 1..) = self.file.read_at(&mut block, start as u64)
         {
@@ -158,9 +145,6 @@ impl Kernel {
         let found = if flags.contains(MapFlags::MAP_ANONYMOUS) { None } else { self.find(descriptor).ok() };
         let Some((id, Kind::Private(Inode { device, number }))) = found else { return self.place_map() };
         let mode = descriptor::flags(&self.file(id).duplicate);
-        if mode & O_ACCMODE == O_RDWR {
-            journal::note_shared_map(Inode { device, number });
-        }
         // A file from O_TMPFILE may still get a name.
         let is_deleted = mode & O_TMPFILE != O_TMPFILE && self.file(id).duplicate.metadata()?.nlink() == 0;
         if !self.disks.has(device) || mode & O_ACCMODE != O_RDWR || is_deleted {
@@ -179,7 +163,7 @@ impl Kernel {
         if !disk.mapped.contains_key(&number) {
             disk.newly_mapped_bytes += file.metadata()?.len().max(FILE_BYTES_MIN);
         }
-        let mapped = disk.mapped.entry(number).or_insert(MappedFile { file: Handle::Open(file), known: None });
+        let mapped = disk.mapped.entry(number).or_insert(MappedFile { file, known: None });
         if rights.contains(ProtFlags::PROT_WRITE) {
             mapped.make_writable();
         }

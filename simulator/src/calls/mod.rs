@@ -126,7 +126,7 @@ impl Kernel {
         if version::has_newer_command(&self.call) {
             return error(EINVAL);
         }
-        if let Some(reply) = self.serve_for_family().or_else(|| handlers::run(self)) {
+        if let Some(reply) = handlers::run(self) {
             return reply;
         }
         self.files.are_streams_touched = true;

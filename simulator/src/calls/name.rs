@@ -5,7 +5,7 @@
 use super::argument::{flags, registers};
 use crate::{
     Change, Name,
-    kernel::{Descriptor, Inode, Kernel, Reply, Stop, journal},
+    kernel::{Descriptor, Inode, Kernel, Reply, Stop},
     linux::{Pointer, vdso::SCRATCH},
 };
 use bytes::Bytes;
@@ -78,7 +78,7 @@ impl Kernel {
 
     pub(super) fn look_up_descriptor(&mut self, descriptor: Descriptor) -> Reply<Found> {
         let (file, _) = self.find(descriptor)?;
-        Ok(Found::new(fstat(&*self.file(file).duplicate)?))
+        Ok(Found::new(fstat(&self.file(file).duplicate)?))
     }
 
     /// Returns the device of the directory that has the last name of a path, and that name.
@@ -240,7 +240,6 @@ impl Kernel {
         {
             self.forget_device(device);
             self.inodes.add_own(device);
-            journal::note_mount(self.current, device);
         }
         Ok(0)
     }

@@ -129,9 +129,6 @@ impl Kernel {
         let status = duplicate.metadata()?;
         if !flags.contains(OFlag::O_PATH) {
             self.note_input(&duplicate, &status);
-            if status.is_file() && !is_read_only(flags) {
-                self.inodes.note_write(Inode::from(&status).device);
-            }
         }
         if may_wait && is_read_only(flags) && status.file_type().is_fifo() {
             self.call.progress = Progress::OpenedPipe(opened);

@@ -2,7 +2,7 @@
 
 use super::{argument::registers, error};
 use crate::{
-    kernel::{Descriptor, Kernel, Reply, Restart, Stop, checkpoint::Children},
+    kernel::{Descriptor, Kernel, Reply, Restart, Stop},
     linux::{Plain, Pointer, Tid, field, vdso::SCRATCH},
 };
 use nix::{libc::*, sched::CloneFlags};
@@ -89,18 +89,7 @@ impl Kernel {
         // Most calls ask for a child that lives, which needs no help of the real kernel.
         let creator = self.processes.get(&pid).and_then(|child| self.threads.get(&child.creator?));
         let is_alive = creator.map(|creator| creator.pid) == Some(self.thread().pid);
-        let kind = match pid {
-            1.. => P_PID,
-            -1 => P_ALL,
-            _ => P_PGID,
-        };
-        let child = match self.wait_for_restored(kind, pid.wrapping_abs(), WEXITED) {
-            _ if is_alive => 0,
-            Children::Ended(end) => {
-                self.memory.write_optional(status, &end.wait_status()).map(|()| end.sender.into())?
-            }
-            restored => self.wait_for_real(restored, registers![pid, status, options | WNOHANG, 0])?,
-        };
+        let child = if is_alive { 0 } else { self.execute(SYS_wait4, registers![pid, status, options | WNOHANG, 0])? };
         self.end_wait(child != 0, options, usage)?;
         Ok(child)
     }
@@ -114,19 +103,10 @@ impl Kernel {
         usage: Option<Pointer<rusage>>,
     ) -> Reply {
         let info = info.unwrap_or(Pointer::new(SCRATCH));
-        match self.wait_for_restored(kind, id.cast_signed(), options) {
-            Children::Ended(end) => self.memory.write(info.cast(), &end.of_waitid())?,
-            restored => _ = self.wait_for_real(restored, registers![kind, id, info, options | WNOHANG, 0])?,
-        }
+        self.execute(SYS_waitid, registers![kind, id, info, options | WNOHANG, 0])?;
         let has_child = self.memory.read(field!(info, siginfo_t.si_signo))? == SIGCHLD;
         self.end_wait(has_child, options, usage)?;
         Ok(0)
-    }
-
-    /// Makes the current call with these arguments. The real kernel does not know the restored children.
-    fn wait_for_real(&mut self, restored: Children, arguments: &[u64]) -> Reply {
-        let reply = self.execute(self.call.number, arguments);
-        if reply == error(ECHILD) && matches!(restored, Children::Living) { Ok(0) } else { reply }
     }
 
     /// Waits if no child has news. The end of a child wakes all threads of its parent.

@@ -29,14 +29,14 @@ const WAKE_UP_BYTES_MAX: usize = 8;
 const SPREADING_TIME: i64 = 100 * MILLISECOND;
 
 /// The living processes that have missed io_uring.
-#[derive(Clone, Default)]
+#[derive(Default)]
 pub struct Rings {
     suspects: BTreeMap<Tid, Suspect>,
     /// The processes that do without it.
     cleared: BTreeSet<Tid>,
 }
 
-#[derive(Clone, Default)]
+#[derive(Default)]
 struct Suspect {
     /// The threads that have made the call. There is none if a child has failed for lack of io_uring.
     threads: BTreeSet<Tid>,

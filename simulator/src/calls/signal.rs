@@ -50,10 +50,6 @@ impl Dispositions {
         Dispositions { caught: set("SigCgt:\t"), ignored: set("SigIgn:\t") }
     }
 
-    pub fn ignores(&self, signal: i32) -> bool {
-        self.ignored & bit(signal) != 0
-    }
-
     /// Returns whether the process has a handler for a signal that other programs send.
     pub fn catches_others(&self) -> bool {
         self.caught & !OWN_EVENTS != 0

@@ -19,7 +19,7 @@ use nix::{
 use std::collections::BTreeSet;
 use whitewater_linux::process::signal_thread;
 
-#[derive(Clone, Default)]
+#[derive(Default)]
 pub struct SignalIo {
     /// The owners of real streams, each with its signal. They stay until they end, because a stream may be open in a process
     /// in which the simulator has not met it.

@@ -4,7 +4,7 @@ use super::name::{Found, PathAt};
 use crate::{
     Change, Clock, FILE_BYTES_MAX,
     clock::SECOND,
-    kernel::{BLOCK_BYTES, Descriptor, Kernel, Reply, Stop, identity},
+    kernel::{BLOCK_BYTES, Descriptor, Kernel, Reply, Stop},
     linux::{Plain, Pointer},
 };
 use nix::{fcntl::AtFlags, libc::*};
@@ -132,8 +132,7 @@ impl Kernel {
             system.f_flags = 0;
         }
         let initial = self.storage.initial_blocks.get(&device).copied().or(self.disks.has(device).then_some(0));
-        let surplus = identity::surplus_blocks(device);
-        let used = initial.map_or(0, |initial| (system.f_blocks - system.f_bfree).saturating_sub(initial + surplus));
+        let used = initial.map_or(0, |initial| (system.f_blocks - system.f_bfree).saturating_sub(initial));
         system.f_blocks = FILE_BYTES_MAX / system.f_bsize.max(1) as u64;
         system.f_bfree = if is_full { 0 } else { system.f_blocks.saturating_sub(used) };
         system.f_bavail = system.f_bfree;
@@ -184,9 +183,6 @@ impl Kernel {
             Some(path) => self.look_up(PathAt { directory, path }, flags)?,
             None => self.look_up_descriptor(directory)?,
         };
-        if status.st_rdev == 0 {
-            self.inodes.note_write(inode.device);
-        }
         let now = self.time(Clock::Wall);
         let choose = |new, old, seconds: i64, ns| match new {
             NewTime::Omitted => old,

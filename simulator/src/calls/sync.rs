@@ -43,7 +43,6 @@ impl Scope {
 }
 
 /// A sync whose time has not passed.
-#[derive(Clone)]
 pub struct PendingSync {
     scope: Scope,
     asker: Asker,

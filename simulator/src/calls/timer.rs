@@ -23,7 +23,7 @@ pub enum TimerId {
     Posix(Tid, i32),
 }
 
-#[derive(Clone, Default)]
+#[derive(Default)]
 pub struct Timers(BTreeMap<TimerId, Timer>);
 
 #[derive(Clone, Copy, Default)]

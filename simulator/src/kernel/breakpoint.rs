@@ -19,20 +19,20 @@ use nix::libc::SIGTRAP;
 use rustc_hash::FxHashSet;
 use std::{
     cell::OnceCell,
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeMap,
     fs::{self, File},
     io::{self, Read},
     mem,
     os::unix::fs::FileExt,
     path::{Path, PathBuf},
     rc::Rc,
-    time::{Duration, Instant},
+    time::Instant,
 };
 
 /// So many aligned bytes are compared with the file before a single breakpoint is set.
 const COMPARED_BYTES: u64 = 16;
 
-#[derive(Clone, Default)]
+#[derive(Default)]
 pub struct Breakpoints {
     pub probes: Probes,
     /// Whether the filter of the programs stops the calls that breakpoints have to follow.
@@ -43,7 +43,6 @@ pub struct Breakpoints {
 }
 
 /// A program or a library with code of the system.
-#[derive(Clone)]
 pub struct OwnFile {
     pub name: String,
     pub bytes: Rc<Vec<u8>>,
@@ -117,12 +116,6 @@ impl Kernel {
         }
         self.await_places();
         self.await_trail();
-    }
-
-    /// Replaces [`Probes::coverage`] for a branch, which pays only for its own breakpoints.
-    pub(super) fn change_coverage(&mut self, coverage: Option<BTreeMap<u64, BTreeSet<u64>>>) {
-        self.breakpoints.so_far.coverage_cost = Duration::ZERO;
-        self.breakpoints.probes.coverage = coverage;
     }
 
     /// Reads which files with own code the current process has mapped.

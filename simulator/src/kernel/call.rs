@@ -5,7 +5,7 @@ use crate::{calls::argument::Argument, clock::Deadline, linux::Tid};
 use nix::errno::Errno;
 
 /// A system call, with all that its handler needs to go on after the thread was parked.
-#[derive(Clone, Default)]
+#[derive(Default)]
 pub struct Call {
     pub number: i64,
     pub arguments: [u64; 6],

@@ -11,7 +11,7 @@ use std::{collections::BTreeMap, fs, path::PathBuf, time::Duration};
 
 const SIGNALS: [i32; 5] = [SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGABRT];
 
-#[derive(Clone, Default)]
+#[derive(Default)]
 pub struct Crashes {
     /// The last such signal of each thread. Some runtimes handle them as a routine.
     signals: BTreeMap<Tid, Crash>,
@@ -19,7 +19,6 @@ pub struct Crashes {
     ends: BTreeMap<(Tid, CrashKind), (i64, Tid, Crash)>,
 }
 
-#[derive(Clone)]
 struct Crash {
     wait_status: i32,
     program: PathBuf,

@@ -10,20 +10,9 @@ use std::collections::VecDeque;
 /// The greatest number of appends to a file whose times are kept.
 const APPENDS_MAX: usize = 1024;
 
-/// A moment at which a simulation returns to its caller for a checkpoint. No program notices that.
-#[derive(Clone, Copy, PartialEq)]
-pub(super) enum Break {
-    /// Right after the call with which the first process begins to listen for cues.
-    BeforeCues,
-    /// Between two turns, at or after this time. It counts like that of a cue.
-    At(i64),
-}
-
-#[derive(Clone, Default)]
+#[derive(Default)]
 pub struct Cues {
     waiting: VecDeque<Cue>,
-    given: usize,
-    pub(super) next_break: Option<Break>,
     /// The counter of the cues that have come, and the true time from which theirs count.
     pub listener: Option<(FileId, i64)>,
     /// The number of system calls before there was a listener.
@@ -45,24 +34,6 @@ impl Cues {
         self.listener.zip(self.waiting.front()).map_or(NEVER, |((_, epoch), cue)| epoch + cue.time)
     }
 
-    /// Goes on with the cues of another run, which begin with those that have come.
-    pub(super) fn replace(&mut self, all: &[Cue]) {
-        self.waiting = all.iter().skip(self.given).copied().collect();
-    }
-
-    pub(super) fn breaks_turn(&self) -> bool {
-        self.next_break == Some(Break::BeforeCues) && self.listener.is_some()
-    }
-
-    /// Returns the true time of the next break.
-    pub(super) fn break_due(&self) -> i64 {
-        match (self.listener, self.next_break) {
-            (Some(_), Some(Break::BeforeCues)) => 0,
-            (Some((_, epoch)), Some(Break::At(time))) => epoch.saturating_add(time),
-            _ => NEVER,
-        }
-    }
-
     pub fn grown_at(&self, file: Inode, length: u64) -> Option<i64> {
         let appends = self.appends.get(&file)?;
         appends.get(appends.partition_point(|(reached, _)| *reached < length)).map(|(_, time)| *time)
@@ -70,20 +41,11 @@ impl Cues {
 }
 
 impl Kernel {
-    /// Returns the time from which other cues would have given the same run up to this break.
-    pub(super) fn first_open_time(&self) -> i64 {
-        match self.cues.listener {
-            Some((_, epoch)) if self.schedule.unfinished_turn.is_none() => self.now - epoch + 1,
-            _ => 0,
-        }
-    }
-
     pub(super) fn give_cues(&mut self) {
         while let Some((counter, _)) = self.cues.listener.filter(|_| self.cues.due() <= self.now) {
             if let Some(seed) = self.cues.waiting.pop_front().and_then(|cue| cue.seed) {
                 self.change_seed(seed);
             }
-            self.cues.given += 1;
             self.alert(counter);
         }
     }

@@ -3,7 +3,7 @@
 //! Each descriptor exists in the real kernel, which gives it its number, its flags and its options. For some kinds, that
 //! file is only a placeholder, and the simulator has the data.
 
-use super::{Handle, Inode, Kernel, Reply};
+use super::{Inode, Kernel, Reply};
 use crate::{
     calls::{Epoll, TimerId},
     linux::{Tid, descriptor},
@@ -44,8 +44,6 @@ impl From<Descriptor> for i64 {
     }
 }
 
-/// The first file that a simulation adopts.
-const STANDARD_OUTPUT: FileId = 1;
 const SPARE_DESCRIPTORS: u64 = 8;
 /// The major number of devices such as `/dev/null`, and the minor numbers of `/dev/random` and `/dev/urandom`.
 pub(super) const MEMORY_DEVICES: u32 = 1;
@@ -78,11 +76,10 @@ pub enum Kind {
     Watch(u64),
 }
 
-#[derive(Clone)]
 pub struct OpenFile {
     pub kind: Kind,
     /// The simulator's duplicate of the descriptor.
-    pub duplicate: Handle,
+    pub duplicate: File,
     /// The value of a counter, or the expirations of a timer.
     pub count: u64,
     pub epoll: Epoll,
@@ -114,7 +111,7 @@ pub fn with_normal_events(events: i16) -> i16 {
     events | readable | writable
 }
 
-#[derive(Clone, Default)]
+#[derive(Default)]
 pub struct Files {
     open: FxHashMap<FileId, OpenFile>,
     opened: FileId,
@@ -129,10 +126,6 @@ pub struct Files {
 }
 
 impl Files {
-    pub(super) fn handles(&mut self) -> impl Iterator<Item = &mut Handle> {
-        self.open.values_mut().map(|file| &mut file.duplicate)
-    }
-
     pub fn is_open(&self, id: FileId) -> bool {
         self.open.contains_key(&id)
     }
@@ -169,9 +162,6 @@ impl Kernel {
     pub fn print(&mut self, id: FileId, bytes: &[u8]) {
         // The run must not depend on its reader.
         let _no_reader = self.file(id).duplicate.write_all(bytes);
-        if let Some(printed) = self.printed.as_mut().filter(|_| id == STANDARD_OUTPUT) {
-            printed.extend(bytes);
-        }
     }
 
     /// Finds the file of a call that may wait.
@@ -195,7 +185,7 @@ impl Kernel {
         self.keep_spare_descriptors(&duplicate);
         let file = OpenFile {
             kind,
-            duplicate: Handle::Open(duplicate),
+            duplicate,
             count: 0,
             epoll: Epoll::default(),
             may_send_sigio: false,

@@ -10,7 +10,6 @@ use crate::{
 };
 use std::{fs, net::SocketAddr};
 
-#[derive(Clone)]
 pub struct Hold {
     scope: Scope,
     sort: Sort,
@@ -19,7 +18,6 @@ pub struct Hold {
     catch: Option<Catch>,
 }
 
-#[derive(Clone)]
 struct Catch {
     held: Held,
     /// The true time at which the hold began, in ns.

@@ -1,10 +1,6 @@
 //! The numbers, times and extended attributes of files as programs see them, and the files of the machine that are inputs of the run.
 
-use super::{
-    Kernel,
-    identity::{self, RealTime},
-    journal,
-};
+use super::Kernel;
 use crate::{
     Clock, PRIVATE_FOLDERS, Refusal, TIME_ONLY, clock::SECOND, fingerprint::mix, guest::FileNumbers, input::hash_of,
 };
@@ -29,7 +25,10 @@ use std::{
     path::Path,
 };
 
-/// The numbers that the real kernel gives a device and a file on it in a run without checkpoints.
+/// A time in seconds and ns.
+type RealTime = (i64, i64);
+
+/// The numbers that the real kernel gives a device and a file on it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Inode {
     pub device: u64,
@@ -37,12 +36,8 @@ pub struct Inode {
 }
 
 impl Inode {
-    pub fn from_real(device: u64, number: u64) -> Inode {
-        identity::translate(device, number)
-    }
-
     pub fn of(status: &stat) -> Inode {
-        Inode::from_real(status.st_dev, status.st_ino)
+        Inode { device: status.st_dev, number: status.st_ino }
     }
 
     /// Returns the inode that stands for a device itself. No file has the number 0.
@@ -53,7 +48,7 @@ impl Inode {
 
 impl From<&fs::Metadata> for Inode {
     fn from(status: &fs::Metadata) -> Inode {
-        Inode::from_real(status.dev(), status.ino())
+        Inode { device: status.dev(), number: status.ino() }
     }
 }
 
@@ -92,7 +87,7 @@ struct Unwatched {
 }
 
 /// The inode numbers that programs see in a private folder, or on a file system that continues an earlier one.
-#[derive(Clone, Default)]
+#[derive(Default)]
 struct Renumbering {
     /// By their real numbers.
     of_copies: FxHashMap<u64, u64>,
@@ -100,7 +95,6 @@ struct Renumbering {
     offset: u64,
 }
 
-#[derive(Clone)]
 pub struct Inodes {
     /// The real time of the start. Files that were changed before belong to the machine.
     start: RealTime,
@@ -236,7 +230,7 @@ impl Inodes {
     }
 
     fn is_of_machine(&self, inode: Inode, mode: u32, changed: RealTime) -> bool {
-        let is_old = changed <= self.start || identity::is_unchanged(inode, changed);
+        let is_old = changed <= self.start;
         mode & S_IFMT == S_IFREG && is_old && inode.device != self.proc && !self.shared.contains(&inode.device)
     }
 
@@ -247,13 +241,6 @@ impl Inodes {
     /// Returns whether a file was last written before the start, even if it has got another name or mode since.
     pub(super) fn has_old_content(&self, mode: u32, modified: RealTime) -> bool {
         mode & S_IFMT == S_IFREG && modified <= self.start
-    }
-
-    /// Notes that a program has changed a file on a device, or has opened one for writing.
-    pub fn note_write(&self, device: u64) {
-        if self.is_of_host(device) || device == self.dev {
-            journal::note_write(device);
-        }
     }
 }
 
@@ -377,13 +364,6 @@ impl Kernel {
             times.remove(&inode);
             seen.remove(&inode);
             attributes.remove(&inode);
-        }
-    }
-
-    /// Takes the hash of a file again, if it is an input.
-    pub(super) fn update_input(&mut self, file: &File, status: &fs::Metadata) {
-        if self.inodes.inputs.remove(&Inode::from(status)) {
-            self.note_input(file, status);
         }
     }
 

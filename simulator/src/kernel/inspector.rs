@@ -14,7 +14,6 @@ use nix::{errno::Errno, libc::*};
 /// The flags of clone(2) that start an inspector, unless it is a thread.
 const FLAGS: u64 = (CLONE_VM | CLONE_FILES | CLONE_UNTRACED) as u64;
 
-#[derive(Clone)]
 pub struct Inspection {
     /// The process that has started the inspector.
     target: Tid,

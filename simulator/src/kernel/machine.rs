@@ -1,7 +1,7 @@
 //! The machine that programs see: the same process IDs in each run, empty temporary folders, and no real network.
 
 use crate::{
-    FILE_BYTES_MAX, PRIVATE_FOLDERS, Refusal, SCRATCH_SOURCE, Simulation,
+    FILE_BYTES_MAX, PRIVATE_FOLDERS, Refusal, Simulation,
     linux::{Memory, Pointer, descriptor, process},
 };
 use nix::{
@@ -111,7 +111,7 @@ fn mount_folders(simulation: &Simulation) -> io::Result<()> {
     let options = format!("size={FILE_BYTES_MAX},nr_inodes=1m,mode=1777");
     for folder in PRIVATE_FOLDERS.into_iter().chain(["/sys"]).filter(|folder| Path::new(folder).is_dir()) {
         mount(
-            Some(SCRATCH_SOURCE),
+            Some("whitewater"),
             folder,
             Some("tmpfs"),
             MsFlags::MS_NOSUID | MsFlags::MS_NODEV,

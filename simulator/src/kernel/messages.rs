@@ -19,7 +19,7 @@ const SAMPLE_MAX: usize = 2000;
 const FIRST_STACKS: u64 = 64;
 const LATER_STACKS: u64 = 17;
 
-#[derive(Clone, Default)]
+#[derive(Default)]
 pub struct Messages {
     flows: BTreeMap<FlowId, Past>,
     sample: Option<Sample>,
@@ -29,14 +29,13 @@ pub struct Messages {
     traps: BTreeMap<FileId, Trap>,
 }
 
-#[derive(Clone, Default)]
+#[derive(Default)]
 struct Past {
     words: Vec<String>,
     /// The last message with its length, if it is a request without an answer.
     request: Option<(Content, usize)>,
 }
 
-#[derive(Clone)]
 struct Trap {
     awaited: Awaited,
     passed: u64,

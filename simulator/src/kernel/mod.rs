@@ -2,15 +2,12 @@
 
 mod breakpoint;
 mod call;
-pub mod checkpoint;
 mod crash;
 mod cue;
 mod deadlock;
 mod debugger;
 mod file;
-mod handle;
 mod hold;
-pub mod identity;
 mod inode;
 mod inspector;
 mod instruction;
@@ -42,11 +39,9 @@ mod trap_signal;
 mod turn;
 
 pub use call::{Call, Progress, Question};
-pub use checkpoint::file_systems::journal;
 pub use file::{Descriptor, FileId, Kind, with_normal_events};
-pub use handle::Handle;
 pub use inode::{BLOCK_BYTES, Inode};
-pub use process::{Missed, real_status};
+pub use process::{Missed, parent_of, real_status};
 pub use schedule::{Alarm, AlarmKey};
 pub use scope::Scope;
 pub use thread::{Reply, Restart, Stop};
@@ -129,10 +124,6 @@ pub struct Kernel {
     pub used: Option<UsedFiles>,
     log: Option<BufWriter<File>>,
     timeline: Option<timeline::Timeline>,
-    /// `None` in a run without checkpoints.
-    family: Option<checkpoint::Family>,
-    /// The standard output so far, in a run with checkpoints.
-    printed: Option<Vec<u8>>,
     vdso: Vdso,
     emulator: cpu::Emulator,
     patches: patch::Patches,
@@ -141,7 +132,6 @@ pub struct Kernel {
     end: Option<End>,
 }
 
-#[derive(Clone)]
 pub struct Host {
     pub clocks: Clocks,
     /// The text of `/proc/sys/kernel/random/boot_id`.
@@ -162,7 +152,7 @@ pub fn run(simulation: &Simulation, used: Option<&mut UsedFiles>, probes: &Probe
     let mut kernel = Kernel { used: used_files, log, timeline, ..Kernel::new(simulation, probes)? };
     kernel.network.captured = probes.timeline.as_ref().is_some_and(|it| it.has_packets).then(Vec::new);
     kernel.start(simulation)?;
-    let end = kernel.simulate().expect("only a tree asks for breaks");
+    let end = kernel.simulate();
     cpu::share_traps(false);
     if end == End::Stopped {
         kernel.detach_all()
@@ -226,8 +216,6 @@ impl Kernel {
             effect_watches: BTreeMap::new(),
             log: None,
             timeline: None,
-            family: None,
-            printed: None,
             vdso: Vdso::create(machine::SHARED_MEMORY)?,
             emulator: cpu::Emulator::default(),
             patches: patch::Patches::default(),
@@ -263,7 +251,7 @@ impl Kernel {
         // Hides rdrand and rdseed from OpenSSL, also where the simulator cannot answer `cpuid`.
         command.env("OPENSSL_ia32cap", "~0x4000000000000000:~0x40000").stdin(std::process::Stdio::null());
         let unseen = calls::unseen(self.breakpoints.are_possible);
-        let tracee = linux::process::start(&mut command, &unseen, self.family.is_none())?;
+        let tracee = linux::process::start(&mut command, &unseen)?;
         calls::Limits::default().enforce_all(tracee.tid).map_err(Refusal::to(Refusal::SET_LIMITS))?;
         let refused = Refusal::to("start a program with `setsid`, `close_range`, `prctl`, `seccomp` and `execve`");
         loop {

@@ -58,7 +58,7 @@ const LONG_READINGS_FIRST: i64 = 25 * MILLISECOND;
 const CLOCK_SLEEPS_MAX: u32 = 500;
 
 /// The calls of a thread since it last rested.
-#[derive(Clone, Default)]
+#[derive(Default)]
 pub struct Pace {
     calls: i64,
     /// The last of these that have done no work, and the last of those that have not printed either.
@@ -84,7 +84,7 @@ pub struct Pace {
 }
 
 /// The hashes of the last things of one kind.
-#[derive(Clone, Default)]
+#[derive(Default)]
 struct Recent<const MAX: usize>(FxHashSet<u64>);
 
 impl<const MAX: usize> Recent<MAX> {

@@ -18,7 +18,7 @@ use std::{
 };
 use whitewater_linux::vdso::Patch;
 
-#[derive(Clone, Default)]
+#[derive(Default)]
 pub struct Patches {
     /// The patches for each file that was searched.
     searched: FxHashMap<Version, Vec<Patch>>,

@@ -31,13 +31,12 @@ const BYTES_FOR_ATOMICS: u64 = 2 << 20;
 /// The other threads are followed through their functions in so many pauses before the limit.
 const TRAILED_PAUSES: u64 = 3;
 
-#[derive(Clone, Default)]
+#[derive(Default)]
 pub struct Preemptions {
     active: BTreeMap<u64, Preemption>,
     begun: u64,
 }
 
-#[derive(Clone)]
 struct Preemption {
     plan: PreemptionPlan,
     nodes: Vec<(String, super::scope::Scope)>,
@@ -60,7 +59,7 @@ enum PlaceState {
 }
 
 /// The part of a preemption that belongs to one process.
-#[derive(Clone, Default)]
+#[derive(Default)]
 pub struct Preempted {
     /// The number of the preemption, and the position of the node in it.
     owner: Option<(u64, usize)>,

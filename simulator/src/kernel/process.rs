@@ -1,8 +1,8 @@
 //! The beginning and the end of processes and threads.
 
 use super::{
-    FileId, Handle, Host, Kernel, breakpoint::ProcessCode, inspector::Inspection, layout::Layout,
-    machine::SHARED_MEMORY, preemption::Preempted, sleep::IdleSleeps, stack::Code, turn::CALL_TIME,
+    FileId, Host, Kernel, breakpoint::ProcessCode, inspector::Inspection, layout::Layout, machine::SHARED_MEMORY,
+    preemption::Preempted, sleep::IdleSleeps, stack::Code, turn::CALL_TIME,
 };
 use crate::{
     End,
@@ -21,9 +21,8 @@ const LAST_STEPS: i64 = 30 * CALL_TIME;
 /// A program that waits for longer after an error has gone on without what it missed, in ns.
 const LAST_WAIT: i64 = 20_000_000;
 
-#[derive(Clone)]
 pub struct Process {
-    pub handle: Handle,
+    pub handle: File,
     /// The first thread comes first.
     pub threads: Vec<Tid>,
     /// The descriptors that the simulator has met so far.
@@ -70,7 +69,6 @@ pub struct Process {
 }
 
 /// The last file or call of the machine that a process has missed.
-#[derive(Clone)]
 pub struct Missed {
     pub name: String,
     /// The CPU time of the process, and the true time by then.
@@ -84,6 +82,10 @@ pub fn real_status(tid: Tid) -> Option<Vec<String>> {
     let (start, rest) = text.trim_end().rsplit_once(") ")?;
     let (tid, name) = start.split_once(" (")?;
     Some(["", tid, name].into_iter().chain(rest.split(' ')).map(str::to_owned).collect())
+}
+
+pub fn parent_of(tid: Tid) -> Option<Tid> {
+    real_status(tid)?[4].parse().ok()
 }
 
 impl Kernel {
@@ -116,7 +118,7 @@ impl Kernel {
 
     pub(super) fn add_process(&mut self, pid: Tid, creator: Option<Tid>) -> io::Result<()> {
         let mut process = Process {
-            handle: Handle::Open(descriptor::of_process(pid)?),
+            handle: descriptor::of_process(pid)?,
             threads: Vec::new(),
             descriptors: BTreeMap::new(),
             is_paused: false,
@@ -334,7 +336,6 @@ impl Kernel {
                 tracee.resume(0);
             }
         }
-        self.note_end_in_family(pid);
         self.leave_program(pid, true);
         self.end_session(pid, code);
         self.trace(pid, 0, Action::Exit(code));
@@ -355,7 +356,7 @@ impl Kernel {
         self.end_openings(code > 128);
         // There is no status if the parent ignores SIGCHLD, but that parent may wait for the end of all its children.
         let creator = process.creator.and_then(|creator| self.threads.get(&creator)).map(|thread| thread.pid);
-        if let Some(parent) = self.parent_of(pid).or(creator) {
+        if let Some(parent) = parent_of(pid).or(creator) {
             self.note_signal(parent, SIGCHLD);
         }
         // This process adopts the children that were left without being reaped.

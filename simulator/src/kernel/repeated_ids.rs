@@ -3,7 +3,7 @@
 //! All processes of a simulation share one namespace. So the simulator notes the IDs that the real kernel gives to the main
 //! process and its descendants, in the order of their starts, and asks for the same ones after the next start.
 
-use super::{Kernel, checkpoint::LAST_ID};
+use super::Kernel;
 use crate::{
     cpu::libc::{CLONE_THREAD, SYS_clone, SYS_fork, SYS_vfork},
     linux::Tid,
@@ -11,10 +11,13 @@ use crate::{
 };
 use std::{fs, io};
 
+/// It exists in kernels with CONFIG_CHECKPOINT_RESTORE.
+const LAST_ID: &str = "/proc/sys/kernel/ns_last_pid";
+
 /// A server starts among the first processes. Later ones get new IDs, which is faster.
 const IDS_MAX: usize = 1024;
 
-#[derive(Clone, Default)]
+#[derive(Default)]
 pub struct RepeatedIds {
     /// The thread whose next child is the main process.
     starter: Option<Tid>,

@@ -57,7 +57,6 @@ pub struct AlarmKey {
     number: u64,
 }
 
-#[derive(Clone)]
 pub enum Alarm {
     Thread(Tid),
     Timer(TimerId),
@@ -66,35 +65,28 @@ pub enum Alarm {
     WriteBack(super::FileId),
 }
 
-#[derive(Clone)]
 pub struct Schedule {
     ready: Vec<Tid>,
     alarms: BTreeMap<AlarmKey, Alarm>,
     alarms_set: u64,
     stop_at: i64,
-    /// The thread whose turn a break has interrupted.
-    pub(super) unfinished_turn: Option<Tid>,
 }
 
 impl Schedule {
     pub fn new(stop_at: i64) -> Schedule {
-        Schedule { ready: Vec::new(), alarms: BTreeMap::new(), alarms_set: 0, stop_at, unfinished_turn: None }
+        Schedule { ready: Vec::new(), alarms: BTreeMap::new(), alarms_set: 0, stop_at }
     }
 }
 
 impl Kernel {
-    /// Runs to the end, or returns `None` at a break.
-    pub(super) fn simulate(&mut self) -> Option<End> {
+    pub(super) fn simulate(&mut self) -> End {
         process::tick(TICK);
-        if let Some(tid) = self.schedule.unfinished_turn.take() {
-            self.take_turn(tid);
-        }
         let end = self.take_turns();
         process::tick(Duration::ZERO);
         end
     }
 
-    fn take_turns(&mut self) -> Option<End> {
+    fn take_turns(&mut self) -> End {
         loop {
             if process::has_ticked() {
                 self.look_outside();
@@ -107,11 +99,7 @@ impl Kernel {
                 self.begin_debugging(&debugging);
             }
             if let Some(end) = self.end.take().or((self.now >= self.schedule.stop_at).then_some(End::Stopped)) {
-                return Some(end);
-            }
-            if self.cues.break_due() <= self.now {
-                self.cues.next_break = None;
-                return None;
+                return end;
             }
             while let Some(first) = self.schedule.alarms.first_entry().filter(|first| first.key().time <= self.now) {
                 match first.remove() {
@@ -133,7 +121,7 @@ impl Kernel {
                 NEVER.. => self.fail("all threads wait for each other".to_owned()),
                 next => {
                     assert!(next >= self.now, "the time never goes back");
-                    self.now = next.min(self.cues.break_due());
+                    self.now = next;
                 }
             }
         }

@@ -32,7 +32,7 @@ const NOTABLE_STRETCH: i64 = 100 * MILLISECOND;
 const NOTABLE_LATENESS: i64 = 1000 * MILLISECOND;
 
 /// The short sleeps of a process since it last did work or printed.
-#[derive(Clone, Default)]
+#[derive(Default)]
 pub struct IdleSleeps {
     count: i64,
     /// The sum of the times by which they were stretched, in ns.

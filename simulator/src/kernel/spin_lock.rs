@@ -15,7 +15,7 @@ const HITS_MAX: u32 = 1000;
 const YIELD_TIME: i64 = 10 * MICROSECOND;
 
 /// The addresses of the hints in a process.
-#[derive(Clone, Default)]
+#[derive(Default)]
 pub struct Hints {
     pub watched: FxHashSet<u64>,
     /// A thread has spun at these for another reason than a pause, so they have no breakpoint until the next system call.

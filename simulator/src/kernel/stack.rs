@@ -19,7 +19,7 @@ use std::{cell::RefCell, collections::BTreeMap, fs::Metadata, os::unix::fs::Meta
 /// More frames would mostly tell apart the depths of a recursion.
 const FRAMES_MAX: usize = 24;
 
-#[derive(Clone, Default)]
+#[derive(Default)]
 pub struct Unwinder {
     pub so_far: Stacks,
     /// The table of each file in `so_far`.
@@ -43,7 +43,6 @@ impl From<&Metadata> for Version {
 }
 
 /// A part of a file that a process can execute.
-#[derive(Clone)]
 pub struct Code {
     mapping: Mapping,
     /// The position of the file in the [`Unwinder`], once it was in a stack.

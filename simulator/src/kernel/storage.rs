@@ -8,7 +8,6 @@ use std::{collections::BTreeMap, fs, os::unix::fs::MetadataExt};
 pub const BLOCK_DEVICE: &str = "vda";
 const SECTOR_BYTES: u64 = 512;
 
-#[derive(Clone)]
 pub struct Storage {
     /// The blocks that each private folder has used at the start, by its device. They hold the files that describe the
     /// simulation, which may differ between a run and its replay.

@@ -27,7 +27,6 @@ const RESTART_CODES: Range<i64> = 512..517;
 /// A result down to the negative of this number is an error.
 const ERRNO_MAX: i64 = 4095;
 
-#[derive(Clone)]
 pub struct Thread {
     pub tracee: Tracee,
     pub pid: Tid,
@@ -103,7 +102,6 @@ impl From<io::Error> for Stop {
 impl Kernel {
     pub(super) fn add_thread(&mut self, tracee: Tracee, pid: Tid, host: HostId) {
         let tid = tracee.tid;
-        self.add_relative(tid, pid);
         let thread = Thread {
             tracee,
             pid,

@@ -10,14 +10,13 @@ const ACTIVITIES_MAX: usize = 400;
 /// `jmp [rip + offset]`.
 const JUMP_OF_STUB: [u8; 2] = [0xff, 0x25];
 
-#[derive(Clone, Default)]
+#[derive(Default)]
 pub struct Trails {
     records: Vec<Record>,
     /// The number of trailed pauses so far.
     begun: u64,
 }
 
-#[derive(Clone)]
 struct Record {
     pause: Pause,
     /// The number of the preemption, and the position of the node in it.

@@ -86,10 +86,6 @@ impl Kernel {
                 if !self.continue_call() {
                     return;
                 }
-                if self.cues.breaks_turn() {
-                    self.schedule.unfinished_turn = Some(self.current);
-                    return;
-                }
             }
             let earlier = mem::take(&mut traceless);
             if earlier == 0 {
@@ -312,9 +308,6 @@ impl Kernel {
         self.record(Entry::Signal(number), format_args!("signal {number}"));
         let mut signal = self.thread().tracee.signal();
         if number == SIGCHLD {
-            if let Some(family) = &mut self.family {
-                family.correct_signal(self.threads[&self.current].pid, &mut signal);
-            }
             // These are the real processor times of the child.
             signal.user_time = 0;
             signal.system_time = 0;

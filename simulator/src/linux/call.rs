@@ -23,7 +23,7 @@ pub struct Invocation {
     pub arguments: [u64; 6],
 }
 
-#[derive(Clone, Default)]
+#[derive(Default)]
 pub(super) struct CallState {
     /// The call that the program has made, and the address after its instruction.
     own: Invocation,
@@ -46,12 +46,6 @@ impl Tracee {
     /// Returns the thread's last call.
     pub fn last_call(&self) -> Invocation {
         self.call.own
-    }
-
-    /// Returns whether the thread may have the signal mask of rt_sigsuspend(2), which a tracer can neither read nor set.
-    pub fn has_temporary_mask(&self) -> bool {
-        const ERESTARTNOHAND: i64 = 514;
-        self.call.result == Some(-ERESTARTNOHAND)
     }
 
     /// Returns the registers of a thread that is in a call, with the arguments that the program has given.

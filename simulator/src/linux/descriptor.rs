@@ -18,8 +18,6 @@ pub const F_SETOWN_EX: i32 = 15;
 const F_GETOWN_EX: i32 = 16;
 const F_OWNER_TID: i32 = 0;
 const F_OWNER_PID: i32 = 1;
-const F_OWNER_PGRP: i32 = 2;
-const KCMP_FILE: i32 = 0;
 pub const FIOSETOWN: u64 = 0x8901;
 pub const SIOCSPGRP: u64 = 0x8902;
 
@@ -79,47 +77,6 @@ pub fn chosen_signal(file: &File) -> Option<i32> {
     // SAFETY: the call takes numbers.
     let signal = unsafe { fcntl(file.as_raw_fd(), F_GETSIG) };
     (signal > 0).then_some(signal)
-}
-
-/// Sets the owner and the signal of a file. Has no effect on a descriptor with O_PATH.
-pub fn direct_signal(file: &File, owner: Option<SignalOwner>, signal: Option<i32>) {
-    let kind_and_id = match owner {
-        None => [F_OWNER_PID, 0],
-        Some(SignalOwner::Thread(id)) => [F_OWNER_TID, id],
-        Some(SignalOwner::Process(id)) => [F_OWNER_PID, id],
-        Some(SignalOwner::Group(id)) => [F_OWNER_PGRP, id],
-    };
-    // SAFETY: the array has the layout of a `struct f_owner_ex`, and the second call takes numbers.
-    unsafe {
-        fcntl(file.as_raw_fd(), F_SETOWN_EX, &raw const kind_and_id);
-        fcntl(file.as_raw_fd(), F_SETSIG, signal.unwrap_or(0));
-    }
-}
-
-/// Sets the signals that a signalfd reads.
-pub fn choose_signals(file: &File, signals: u64) -> Result<(), Errno> {
-    // SAFETY: the kernel reads one set.
-    Errno::result(unsafe { syscall(SYS_signalfd4, file.as_raw_fd(), &signals, size_of::<u64>(), 0) }).map(drop)
-}
-
-pub fn create_epoll() -> Result<File, Errno> {
-    // SAFETY: the call takes a number, and returns a new descriptor.
-    unsafe { own(epoll_create1(EPOLL_CLOEXEC).into()) }
-}
-
-/// Returns whether two descriptors share their position and their flags.
-pub fn is_same_opening(one: &File, other: &impl AsRawFd) -> bool {
-    let pid = std::process::id();
-    // SAFETY: the call takes numbers.
-    unsafe { syscall(SYS_kcmp, pid, pid, KCMP_FILE, one.as_raw_fd() as u64, other.as_raw_fd() as u64) == 0 }
-}
-
-/// Returns the number of bytes in a pipe.
-pub fn unread(pipe: &File) -> usize {
-    let mut count = 0_i32;
-    // SAFETY: the kernel writes one number.
-    unsafe { ioctl(pipe.as_raw_fd(), FIONREAD, &raw mut count) };
-    count as usize
 }
 
 /// Fills in the events of each descriptor, without waiting.

@@ -3,22 +3,17 @@
 #![allow(unsafe_code)]
 
 pub mod aio;
-pub mod attribute;
 mod call;
 pub mod descriptor;
 pub mod elf;
-pub mod injector;
-pub mod ipc;
 pub mod limit;
 pub mod maps;
 mod memory;
-pub mod mount;
 mod plain;
 mod pointer;
 pub mod process;
 pub mod request;
 mod tracee;
-pub mod unix;
 pub mod unwind;
 pub mod vdso;
 

@@ -109,13 +109,6 @@ pub fn send_for_timer(pid: Tid, tid: Option<Tid>, signal: i32, timer: i32, value
     };
 }
 
-/// Returns whether two threads share their root and their working directory.
-pub fn share_folders(one: Tid, other: Tid) -> Result<bool, Errno> {
-    const KCMP_FS: i32 = 3;
-    // SAFETY: the call takes numbers.
-    Errno::result(unsafe { syscall(SYS_kcmp, one, other, KCMP_FS, 0_u64, 0_u64) }).map(|order| order == 0)
-}
-
 /// Returns how long a process has run its own code.
 pub fn user_time(pid: Tid) -> Duration {
     // The kernel's CPUCLOCK_VIRT of that process.
@@ -151,7 +144,7 @@ fn filter(unseen: &[Unseen]) -> Filter {
 
 /// Starts a traced program with the same addresses and signal actions in each run. A seccomp filter stops the program at
 /// each system call that is not in `unseen`.
-pub fn start(command: &mut Command, unseen: &[Unseen], has_own_session: bool) -> io::Result<Tracee> {
+pub fn start(command: &mut Command, unseen: &[Unseen]) -> io::Result<Tracee> {
     ensure_single_thread()?;
     let filter = filter(unseen);
     let (mut is_traced, tracing) = io::pipe()?;
@@ -171,8 +164,7 @@ pub fn start(command: &mut Command, unseen: &[Unseen], has_own_session: bool) ->
         (1..=64).for_each(|signal| _ = syscall(SYS_rt_sigaction, signal, &[0_u64; 4], 0_u64, 8_u64));
         // Only root can give up its other groups. `shown_groups` hides those of an ordinary user.
         syscall(SYS_setgroups, 0_u64, 0_u64);
-        let group = if has_own_session { setsid() } else { setpgid(0, 0) };
-        let is_ready = group >= 0
+        let is_ready = setsid() >= 0
             && syscall(SYS_close_range, 3, u32::MAX, 0) == 0
             && (!ALWAYS_TRAPS_COUNTER || prctl(PR_SET_TSC, PR_TSC_SIGSEGV) == 0)
             && filter.install().is_ok();

@@ -6,8 +6,6 @@ use std::marker::PhantomData;
 
 /// PTRACE_PEEKSIGINFO_SHARED.
 pub const OF_PROCESS: u32 = 1;
-/// The registers of AMX need 11 KiB.
-const SET_BYTES_MAX: usize = 16 << 10;
 
 /// The requests whose data is a number.
 #[derive(Clone, Copy)]
@@ -84,21 +82,6 @@ pub fn replace_bytes<const N: usize>(tid: Tid, address: u64, bytes: [u8; N]) -> 
     Errno::result(unsafe { ptrace(PTRACE_POKETEXT, tid, start, u64::from_le_bytes(word)) }).ok().map(|_| old)
 }
 
-/// Reads a set of registers whose size depends on the CPU.
-pub fn read_whole_set(tid: Tid, set: i32) -> Result<Vec<u8>, Errno> {
-    let mut bytes = [0_u8; SET_BYTES_MAX];
-    let mut room = iovec { iov_base: bytes.as_mut_ptr().cast(), iov_len: bytes.len() };
-    // SAFETY: the kernel writes the length, and at most so many bytes.
-    Errno::result(unsafe { ptrace(PTRACE_GETREGSET, tid, set as usize, &raw mut room) })?;
-    Ok(bytes[..room.iov_len].to_vec())
-}
-
-pub fn write_whole_set(tid: Tid, set: i32, bytes: &[u8]) -> Result<(), Errno> {
-    let mut room = iovec { iov_base: bytes.as_ptr().cast_mut().cast(), iov_len: bytes.len() };
-    // SAFETY: the kernel reads at most so many bytes, and writes only the length.
-    Errno::result(unsafe { ptrace(PTRACE_SETREGSET, tid, set as usize, &raw mut room) }).map(drop)
-}
-
 /// Returns the signals that wait for a thread, or with [`OF_PROCESS`] for its process.
 pub fn queued_signals(tid: Tid, flags: u32) -> Vec<SignalInfo> {
     let mut all = Vec::new();
@@ -134,13 +117,6 @@ pub struct CallInfo {
     pub arguments: [u64; 6],
 }
 
-impl CallInfo {
-    /// Returns whether the filter has stopped the thread.
-    pub fn is_before_call(&self) -> bool {
-        self.kind_of_stop as u8 == PTRACE_SYSCALL_INFO_SECCOMP
-    }
-}
-
 /// A `siginfo_t` with the fields of SIGCHLD. `libc` cannot change those. The first three are the same for all signals.
 #[derive(Clone, Copy)]
 #[repr(C)]
@@ -156,21 +132,4 @@ pub struct SignalInfo {
     pub user_time: clock_t,
     pub system_time: clock_t,
     rest: [u64; 10],
-}
-
-impl SignalInfo {
-    /// Returns the status that wait(2) gives for the end of this child.
-    pub fn wait_status(&self) -> i32 {
-        const HAS_DUMPED: i32 = 0x80;
-        match self.code {
-            CLD_EXITED => W_EXITCODE(self.status, 0),
-            CLD_DUMPED => self.status | HAS_DUMPED,
-            _ => self.status,
-        }
-    }
-
-    /// Returns the fields that waitid(2) writes.
-    pub fn of_waitid(&self) -> [i32; 7] {
-        [self.number, self.error, self.code, 0, self.sender, self.user.cast_signed(), self.status]
-    }
 }

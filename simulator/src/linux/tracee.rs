@@ -24,7 +24,6 @@ pub enum Event {
 }
 
 /// A stopped thread. If it was killed, requests have no effect, and the next wait reports its end.
-#[derive(Clone)]
 pub struct Tracee {
     pub tid: Tid,
     pub(super) call: CallState,

@@ -69,7 +69,6 @@ pub struct Page {
 
 const _: () = assert!(size_of::<Page>() as u64 <= CODE - ADDRESS);
 
-#[derive(Clone)]
 pub struct Vdso {
     page: &'static Page,
     /// The new beginning of each function.

@@ -41,7 +41,6 @@ pub const BUFFER_BYTES_MAX: usize = 4 << 20;
 pub type HostId = usize;
 pub type SocketId = u64;
 
-#[derive(Clone)]
 pub struct Network {
     /// The true time of the simulation, in ns.
     pub now: i64,
@@ -62,7 +61,7 @@ pub struct Network {
     pub captured: Option<Vec<(i64, Vec<u8>)>>,
 }
 
-#[derive(Clone, Default)]
+#[derive(Default)]
 pub struct Host {
     /// The address, and the owner of the device.
     pub device: Option<(Ipv4Addr, u64)>,

@@ -36,7 +36,6 @@ impl Family {
     }
 }
 
-#[derive(Clone)]
 pub struct Socket {
     /// The number under which [`Network::news`] reports the socket.
     pub owner: Option<u64>,
@@ -87,7 +86,6 @@ pub struct KeepAlive {
     pub probes: i64,
 }
 
-#[derive(Clone)]
 pub(super) enum State {
     Unconnected,
     Listening { backlog: usize, queue: VecDeque<SocketId> },

@@ -15,7 +15,7 @@ pub struct Joint {
 }
 
 /// The frames that one splicer has moved.
-#[derive(Clone, Default)]
+#[derive(Default)]
 pub struct Moved {
     pub totals: Totals,
     /// The newest ones, each with its true time in ns.

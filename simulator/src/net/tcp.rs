@@ -32,7 +32,7 @@ pub enum Phase {
     Closed,
 }
 
-#[derive(Clone, Default)]
+#[derive(Default)]
 pub struct Connection {
     pub phase: Phase,
     /// The reason for the end, until the program has learnt it.

@@ -13,28 +13,28 @@ pub struct BenchCommandOptions {
     #[command(flatten)]
     measurement: experiment::BenchOptions,
     #[command(subcommand)]
-    of_series: Option<SeriesExperiment>,
+    earlier: Option<EarlierExperiment>,
     /// How to print the result
     #[arg(long, global = true, value_name = "FORMAT", default_value = "human")]
     format: Format,
 }
 
-/// The measurements that run whole tests in this process.
+/// The measurements of earlier versions.
 #[derive(Debug, clap::Subcommand)]
-enum SeriesExperiment {
-    /// Run deterministic tests from checkpoints, and compare the fingerprint and the CPU time of each with its run from the beginning
+enum EarlierExperiment {
+    #[command(hide = true)]
     Branches(Box<branches::BranchesOptions>),
 }
 
-pub fn run(BenchCommandOptions { measurement, of_series, format }: &BenchCommandOptions) -> Result<Exit, Failure> {
+pub fn run(BenchCommandOptions { measurement, earlier, format }: &BenchCommandOptions) -> Result<Exit, Failure> {
     if let Some(Experiment::RingNode { own, next, messages }) = measurement.experiment {
         return experiment::ring_node(own, next, messages).map(|()| Exit::Valid).map_err(Failure::machine);
     }
     if cfg!(debug_assertions) {
         eprintln!("warning: this is a development build; for numbers that mean something, use `cargo run --release`");
     }
-    if let Some(SeriesExperiment::Branches(options)) = of_series {
-        return branches::run(options, *format);
+    if let Some(EarlierExperiment::Branches(_)) = earlier {
+        return branches::run(*format);
     }
     if matches!(measurement.experiment, Some(Experiment::Switch(_) | Experiment::Disks(_))) {
         sandbox::enter().map_err(Failure::trouble)?;

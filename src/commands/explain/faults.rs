@@ -9,10 +9,7 @@ use whitewater_model::{
     store::replace_json,
     verdict::{Accusation, Evidence},
 };
-use whitewater_search::{
-    replays::{Confirmation, Replay, branching},
-    shrink::NeededFaults,
-};
+use whitewater_search::shrink::NeededFaults;
 
 /// These replays only shorten the explanation, so they get one part in so many of the budget.
 const SHARE: u32 = 4;
@@ -24,25 +21,12 @@ pub fn find_needed(original: &Original, subject: &Accusation) -> Result<(), Fail
     let begun = results.faults.iter().filter(|fault| fault.started.is_some_and(|start| start <= until));
     let suspects = BTreeSet::from_iter(begun.map(|fault| fault.id));
     eprintln!("trying the run with fewer faults");
-    let needed = loop {
-        let (needed, mut witness) = reduce(original, subject, &suspects)?;
-        // Only a replay with the violation supports a claim.
-        match witness.as_mut().map(|witness| original.confirm(witness)).transpose()? {
-            None | Some(Confirmation::Exact) => break needed,
-            Some(Confirmation::Unfinished) => break NeededFaults { enough: suspects, is_cut_short: true, ..needed },
-            Some(Confirmation::Differs) => {}
-        }
-    };
+    let needed = reduce(original, subject, &suspects)?;
     let path = run.needed_faults();
     replace_json(&path, &needed).map_err(|error| Failure::trouble(format!("{}: {error}", path.display())))
 }
 
-/// Also returns the replay with the fewest faults that has had the violation.
-fn reduce(
-    original: &Original,
-    subject: &Accusation,
-    suspects: &BTreeSet<u64>,
-) -> Result<(NeededFaults, Option<Replay>), Failure> {
+fn reduce(original: &Original, subject: &Accusation, suspects: &BTreeSet<u64>) -> Result<NeededFaults, Failure> {
     let Original { run, results, .. } = original;
     let own = Occurrence::of(subject, results, &Evidence::read(run, results));
     // Other faults may cause the same bug at another time, and would be taken for the cause of this violation.
@@ -51,22 +35,16 @@ fn reduce(
         it.accusation.is_same_bug(subject) && it.clue() == own.clue() && it.start().abs_diff(own.start()) <= tolerance
     };
     let begun = Instant::now();
-    let mut witness = None;
     let replay = |change: &str, faults: &[PlannedFault]| {
         if begun.elapsed() > original.host.budget / SHARE {
             return Ok(None);
         }
-        let has_shown = match original.replay(branching(original.proposal(faults), &Variation::None), &Variation::None)
-        {
+        let has_shown = match original.replay(original.proposal(faults), &Variation::None) {
             Ok(None) => return Ok(None),
             Ok(Some(replay)) => {
                 let results = replay.outcome.judged()?;
                 let evidence = Evidence::read(&replay.run(), results);
-                let has_shown = evidence.accusations.iter().any(|it| is_same(Occurrence::of(it, results, &evidence)));
-                if has_shown {
-                    witness = Some(replay);
-                }
-                has_shown
+                evidence.accusations.iter().any(|it| is_same(Occurrence::of(it, results, &evidence)))
             }
             // The runner refuses some parts of a schedule.
             Err(failure) if failure.exit == Exit::BadInput => false,
@@ -75,5 +53,5 @@ fn reduce(
         original.tell(&format!("a replay {change}: the violation is {}", if has_shown { "there" } else { "gone" }));
         Ok(Some(has_shown))
     };
-    Ok((NeededFaults::find(subject, &original.faults, suspects, replay)?, witness))
+    NeededFaults::find(subject, &original.faults, suspects, replay)
 }

@@ -2,12 +2,9 @@
 
 use super::{occurrence::Occurrence, original::Original};
 use crate::{Failure, exit::Exit};
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    time::{Duration, Instant},
-};
-use whitewater_engine::simulation::{Record, Start, Variation};
-use whitewater_explain::cause::{Conclusion, Investigation, NodeLoss, Replayed, Replayer, investigate};
+use std::time::{Duration, Instant};
+use whitewater_engine::simulation::{Record, Variation};
+use whitewater_explain::cause::{NodeLoss, Replayed, Replayer, investigate};
 use whitewater_model::{
     checker::Results,
     disk::{FileRecord, Keeping},
@@ -15,7 +12,6 @@ use whitewater_model::{
     verdict::{Accusation, Evidence},
     words::plural,
 };
-use whitewater_search::replays::{Confirmation, Replay, branching};
 
 /// Saves the result in the run's folder.
 pub fn find_cause(original: &Original, subject: &Accusation) -> Result<(), Failure> {
@@ -38,16 +34,8 @@ pub fn find_cause(original: &Original, subject: &Accusation) -> Result<(), Failu
     );
     let evidence = Evidence::read(run, results);
     let own = Occurrence::of(subject, results, &evidence);
-    let mut simulations =
-        Simulations { original, count: 0, cold_time: Duration::ZERO, ended: BTreeMap::new(), own, evidence };
-    let investigation = loop {
-        let investigation = investigate(subject, &losses, &mut simulations)?;
-        match simulations.confirm(&investigation.conclusion)? {
-            Confirmation::Exact => break investigation,
-            Confirmation::Unfinished => break Investigation { conclusion: Conclusion::OutOfTime, ..investigation },
-            Confirmation::Differs => simulations.ended.clear(),
-        }
-    };
+    let mut simulations = Simulations { original, count: 0, first_time: Duration::ZERO, own, evidence };
+    let investigation = investigate(subject, &losses, &mut simulations)?;
     replace_json(&run.cause(), &investigation)
         .map_err(|error| Failure::trouble(format!("{}: {error}", run.cause().display())))
 }
@@ -55,10 +43,8 @@ pub fn find_cause(original: &Original, subject: &Accusation) -> Result<(), Failu
 struct Simulations<'a> {
     original: &'a Original,
     count: u32,
-    /// The time of the first replay, which is cold.
-    cold_time: Duration,
-    /// The replays of this investigation, without their folders.
-    ended: BTreeMap<Keeping, Replay>,
+    /// The time of the first replay.
+    first_time: Duration,
     own: Occurrence<'a>,
     evidence: Evidence,
 }
@@ -68,62 +54,27 @@ impl Replayer for Simulations<'_> {
 
     fn replay(&mut self, keeping: &Keeping) -> Result<Option<Replayed>, Failure> {
         let original = self.original;
-        let variation = Variation::Keeping { keeping: keeping.clone(), epoch: original.results.epoch };
-        let mut proposal = original.proposal(&original.faults);
-        // The conclusion rests on the first replay, and on each with another seed. Most others only narrow the changes down.
-        if self.count > 0 && keeping.seed.is_none() {
-            proposal = branching(proposal, &variation);
-        }
+        let variation = Variation::Keeping(keeping.clone());
         let begun = Instant::now();
-        let Some(mut replay) = original.replay(proposal, &variation)? else { return Ok(None) };
+        let Some(replay) = original.replay(original.proposal(&original.faults), &variation)? else { return Ok(None) };
         if self.count == 0 {
-            self.cold_time = begun.elapsed();
-        }
-        let check_beginning = |replay: &Replay| {
-            Record::read(&replay.run())?.repeats_until(&original.record, original.results.epoch, keeping.time)
-        };
-        if check_beginning(&replay).is_err() && original.confirm(&mut replay)? == Confirmation::Unfinished {
-            return Ok(None);
+            self.first_time = begun.elapsed();
         }
         let replayed = self.judge(&replay.run(), replay.outcome.judged()?);
-        check_beginning(&replay).map_err(|why| Failure::trouble(format!("a replay does not repeat the run: {why}")))?;
+        Record::read(&replay.run())
+            .and_then(|record| record.repeats_until(&original.record, original.results.epoch, keeping.time))
+            .map_err(|why| Failure::trouble(format!("a replay does not repeat the run: {why}")))?;
         self.count += 1;
         self.tell(keeping, &replayed);
-        replay.delete_folder();
-        self.ended.insert(keeping.clone(), replay);
         Ok(Some(replayed))
     }
 
     fn has_time_for(&self, count: usize) -> bool {
-        let to_confirm = if self.has_branches() { 2 } else { 0 };
-        self.cold_time * (count as u32 + to_confirm) <= self.original.host.time_left()
+        self.first_time * count as u32 <= self.original.host.time_left()
     }
 }
 
 impl Simulations<'_> {
-    fn has_branches(&self) -> bool {
-        self.ended.values().any(|replay| replay.start() != Start::Cold)
-    }
-
-    /// Confirms the replays with and without the suspected changes. If there are none, a branch may be the reason.
-    fn confirm(&mut self, conclusion: &Conclusion) -> Result<Confirmation, Failure> {
-        if self.has_branches() && !self.original.checkpoints.are_on() {
-            return Ok(Confirmation::Differs);
-        }
-        let Conclusion::Suspect(suspect) = conclusion else {
-            let branch = self.ended.values_mut().find(|replay| matches!(replay.start(), Start::Branch { .. }));
-            return branch.map_or(Ok(Confirmation::Exact), |branch| self.original.confirm(branch));
-        };
-        for lost in [BTreeSet::new(), suspect.changes.clone()] {
-            let Some(replay) = self.ended.get_mut(&Keeping { time: suspect.time, lost, seed: None }) else { continue };
-            let confirmation = self.original.confirm(replay)?;
-            if confirmation != Confirmation::Exact {
-                return Ok(confirmation);
-            }
-        }
-        Ok(Confirmation::Exact)
-    }
-
     fn judge(&self, run: &RunDir, results: &Results) -> Replayed {
         let evidence = Evidence::read(run, results);
         let standing = evidence.standing();

@@ -1,4 +1,4 @@
-//! The deterministic run that one call of `explain` replays. The replays share its budget and its checkpoints.
+//! The deterministic run that one call of `explain` replays. The replays share its budget and its kept setups.
 
 use super::host::TimedHost;
 use crate::{
@@ -15,7 +15,7 @@ use std::{
 use tempfile::TempDir;
 use whitewater_engine::{
     nemesis::{PlannedFault, Targets},
-    simulation::{Checkpoints, Record, Variation},
+    simulation::{Record, Setups, Variation},
 };
 use whitewater_model::{
     checker::Results,
@@ -24,7 +24,7 @@ use whitewater_model::{
 };
 use whitewater_plan::recorded::Recorded;
 use whitewater_search::{
-    replays::{Confirmation, Replay, Replays},
+    replays::{Replay, Replays},
     series::{Keep, Proposal, Series},
 };
 
@@ -37,7 +37,7 @@ pub struct Original {
     pub record: Record,
     pub results: Results,
     pub host: TimedHost,
-    pub checkpoints: Checkpoints,
+    pub setups: Setups,
     /// It has the folders of the replays.
     folder: TempDir,
     is_verbose: bool,
@@ -68,7 +68,7 @@ impl Original {
             record,
             results,
             host: TimedHost { begun, budget: budget.unwrap_or(BUDGET) },
-            checkpoints: options.checkpoints.pool(),
+            setups: Setups::default(),
             folder,
             is_verbose: options.verbose,
         })
@@ -81,7 +81,7 @@ impl Original {
         }
     }
 
-    /// Returns the test of the run with these faults, for a cold start.
+    /// Returns the test of the run with these faults.
     pub fn proposal(&self, faults: &[PlannedFault]) -> Proposal {
         let test = self.test.with(|base| Test { out: self.folder.path().to_owned(), ..base });
         Proposal::new("replay", (test, faults.to_vec()))
@@ -93,24 +93,13 @@ impl Original {
         check_interruption()?;
         if let Some(replay) = &replay {
             replay.outcome.judged()?;
-            if let Some(reason) = replay.record.as_ref().and_then(|record| record.no_checkpoint.as_ref())
-                && self.checkpoints.are_on()
-            {
-                self.tell(&format!("no checkpoint: {reason}"));
-            }
         }
         Ok(replay)
     }
 
-    /// See [`Replays::confirm`].
-    pub fn confirm(&self, replay: &mut Replay) -> Result<Confirmation, Failure> {
-        let confirmation = self.driver()?.confirm(replay);
-        check_interruption().map(|()| confirmation)
-    }
-
     fn driver(&self) -> Result<Replays, Failure> {
         let mut series = Series::new(Arc::new(self.host), interrupt::listen()?, Keep::All).map_err(Failure::machine)?;
-        series.checkpoints = self.checkpoints.clone();
+        series.setups = self.setups.clone();
         Ok(Replays::new(series))
     }
 }

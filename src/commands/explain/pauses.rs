@@ -25,7 +25,7 @@ pub fn find_pauses(original: &Original) -> Result<(), Failure> {
     let folder = std::path::absolute(run.race()).map_err(Failure::machine)?;
     let _absent = fs::remove_dir_all(&folder);
     let mut series = series(Keep::All, 1)?;
-    series.checkpoints = original.checkpoints.clone();
+    series.setups = original.setups.clone();
     let found = shrinking.reduce_pauses(&folder, series);
     if found.is_err() || is_interrupted() {
         let _absent = fs::remove_dir_all(&folder);

@@ -19,9 +19,6 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// Paths in a simulation, each with its content.
-type Files = Vec<(PathBuf, Vec<u8>)>;
-
 pub(super) fn simulation_of(record: &Record) -> io::Result<Simulation> {
     let (mut test, faults) = record.job.open().map_err(io::Error::other)?;
     let mut environment = record.environment.variables(record.user());
@@ -55,8 +52,13 @@ pub(super) fn simulation_of(record: &Record) -> io::Result<Simulation> {
 
     let mut job = if test.is_cued() { Job::before_cues(&test, &faults) } else { Job::new(&test, &faults) };
     job.marks = record.timeline.clone().unwrap_or_default().marks;
-    let (cues, mut files) = later_inputs(record)?;
-    files.insert(0, (JOB.into(), serde_json::to_vec(&job)?));
+    let all_cues = if test.is_cued() { Cue::all(&test, &faults)? } else { Vec::new() };
+    let (cues, cue_bytes): (Vec<_>, Vec<_>) = all_cues.into_iter().unzip();
+    let files = vec![
+        (JOB.into(), serde_json::to_vec(&job)?),
+        (Cue::FILE.into(), cue_bytes.concat()),
+        (Keeping::FILE.into(), Keeping::encode(record.keeping.as_ref())?),
+    ];
     Ok(Simulation {
         seed: seed::derive(test.seed, "simulation"),
         start_s: test.start_time.map(StartTime::seconds),
@@ -72,18 +74,6 @@ pub(super) fn simulation_of(record: &Record) -> io::Result<Simulation> {
         appended: Some(crate::assertions::SUFFIX),
         ..Simulation::default()
     })
-}
-
-/// Returns the inputs in which the branches of one start may differ.
-pub(super) fn later_inputs(record: &Record) -> io::Result<(Vec<simulator::Cue>, Files)> {
-    let (cues, bytes): (Vec<_>, Vec<_>) = cues_of(record)?.into_iter().unzip();
-    let keeping = Keeping::encode(record.keeping.as_ref())?;
-    Ok((cues, vec![(Cue::FILE.into(), bytes.concat()), (Keeping::FILE.into(), keeping)]))
-}
-
-pub(super) fn cues_of(record: &Record) -> io::Result<Vec<(simulator::Cue, Vec<u8>)>> {
-    let (test, faults) = record.job.open().map_err(io::Error::other)?;
-    if test.is_cued() { Cue::all(&test, &faults) } else { Ok(Vec::new()) }
 }
 
 pub(super) fn may_preempt(record: &Record) -> io::Result<bool> {

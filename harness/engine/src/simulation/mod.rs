@@ -3,10 +3,7 @@
 //! Three processes of this program take part. The caller of [`run`] saves the inputs, and starts the second one. That one
 //! [supervises](supervise) the simulation, and copies the run's folder out of it in the end. The third one is the first
 //! program [inside], and runs the test as usual. Its checkers count steps and not time, so they can work there, too.
-//!
-//! With [`Checkpoints`], the second process [serves](serve) many tests that begin alike.
 
-mod checkpoints;
 pub mod cpu;
 mod environment;
 mod host;
@@ -15,7 +12,6 @@ mod inside;
 mod job;
 mod lack;
 mod launch;
-mod link;
 mod outside;
 pub mod pack;
 mod project;
@@ -24,11 +20,10 @@ mod setups;
 mod stopped;
 mod supervisor;
 
-pub use checkpoints::{Checkpoints, serve};
 pub use inside::inside;
 pub use launch::{Launch, Variation};
 pub use outside::{Simulated, run, run_with_rules};
-pub use record::{Record, Start, first_difference, have_same_history};
+pub use record::{Record, first_difference, have_same_history};
 pub use setups::Setups;
 pub use simulator::START_NS;
 pub use stopped::StoppedNode;
@@ -75,12 +70,6 @@ enum Message {
     /// The simulator cannot go on, for this reason.
     SimulatorFailed(String),
     Stopped,
-    /// A run in a tree has ended, and its folder is complete.
-    BranchEnded(checkpoints::Report),
-    /// A tree has discarded a checkpoint, and its others hold this memory.
-    Discarded(u64),
-    /// A tree ends, for this reason. Its run has to start again, cold.
-    TreeFailed(String),
 }
 
 impl Message {

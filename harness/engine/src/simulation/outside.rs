@@ -1,13 +1,7 @@
 //! Starts the simulation of a test, follows it, and completes the run's folder.
 
 use super::{
-    Launch, Message, Record, SETUPS, Start, StoppedNode, Variation,
-    checkpoints::{Course, Lease},
-    lack,
-    link::Link,
-    project::Project,
-    setups::Kept,
-    stopped,
+    Launch, Message, Record, SETUPS, StoppedNode, Variation, lack, project::Project, setups::Kept, stopped, supervisor,
 };
 use crate::{
     checker::Results,
@@ -32,7 +26,11 @@ use std::{
     sync::Arc,
     time::{Duration, Instant, SystemTime},
 };
-use tokio::sync::watch;
+use tokio::{
+    io::{AsyncBufReadExt, BufReader, Lines},
+    process::{Child, ChildStdout, Command},
+    sync::watch,
+};
 
 /// Runs a test in a simulation, as [`crate::runner::run`] does on the real machine. [`Test::program`] has to be the program
 /// `whitewater`, which knows the system and the workload by their names.
@@ -89,20 +87,6 @@ fn save_inputs(test: &RunSpec, record: &Record, run: &RunDir) -> Result<(), Fail
     saved.and(save_system_file(test, run)).map_err(|error| unsaved(run, &error))
 }
 
-/// Reserves a tree for a test that may use one, and notes in its record how it starts.
-fn lease(test: &RunSpec, record: &mut Record, launch: &Launch) -> io::Result<Option<Lease>> {
-    let checkpoints = launch.checkpoints.as_ref().filter(|checkpoints| checkpoints.bytes_max() > 0);
-    let (Some(checkpoints), Some(branching)) = (checkpoints, &test.branching) else { return Ok(None) };
-    let Some(course) = Course::of(test, record, &launch.variation)? else { return Ok(None) };
-    match checkpoints.lease(course, &branching.save_at_ns) {
-        Ok(lease) => Ok(lease.inspect(|lease| record.start = lease.start())),
-        Err(reason) => {
-            record.no_checkpoint = Some(reason.0);
-            Ok(None)
-        }
-    }
-}
-
 fn unsaved(run: &RunDir, error: &io::Error) -> Failure {
     Failure::trouble(format!("{}: {}", run.path().display(), Mend(error)))
 }
@@ -116,11 +100,10 @@ pub struct Simulated {
     inside: Option<PathBuf>,
     /// Whether the runner has ended with an error. It has looked for violations before.
     has_runner_failed: bool,
-    /// The inputs, without a fingerprint.
-    record: Record,
-    link: Link,
+    supervisor: Child,
+    messages: Lines<BufReader<ChildStdout>>,
     _kept_setups: Option<Kept>,
-    in_progress: Option<fs::File>,
+    _in_progress: Option<fs::File>,
 }
 
 impl Simulated {
@@ -133,7 +116,7 @@ impl Simulated {
         Simulated::launch(test, faults, &Launch { variation, ..Launch::default() })
     }
 
-    /// Starts a simulation, from a checkpoint if the test allows that and one fits.
+    /// Starts a simulation with these further settings.
     ///
     /// # Errors
     /// As for [`Simulated::start`].
@@ -145,7 +128,7 @@ impl Simulated {
         match launch.variation.clone() {
             Variation::None => {}
             Variation::StopAt(time) => stop_at_ns = Some(time),
-            Variation::Keeping { keeping, .. } => record.keeping = Some(keeping),
+            Variation::Keeping(keeping) => record.keeping = Some(keeping),
             Variation::Timeline(request) => record.timeline = Some(request),
         }
         let run = RunDir::create(&test, SystemTime::now()).map_err(|error| unsaved(&RunDir::new(&test.out), &error))?;
@@ -156,77 +139,42 @@ impl Simulated {
             kept = launch.setups.for_simulation(&test, &record);
             record.kept_setups = kept.as_ref().map(|kept| kept.path().to_owned());
         }
-        let lease = lease(&test, &mut record, launch).map_err(|error| unsaved(&run, &error))?;
         save_inputs(&test, &record, &run)?;
-        let link = match lease {
-            Some(lease) => Link::to_tree(lease, &test.program, &run, &launch.meter),
-            None => Link::cold(&test.program, &run, stop_at_ns)?,
-        };
+        let mut command = Command::from(supervisor::command(&test.program, &run));
+        command.args(stop_at_ns.map(|time| time.to_string())).kill_on_drop(true);
+        let mut supervisor = command.spawn().map_err(Failure::machine)?;
+        let messages = BufReader::new(supervisor.stdout.take().expect("the output is a pipe")).lines();
         Ok(Simulated {
             test,
             project: record.project(),
-            in_progress: run.mark_in_progress().ok(),
+            _in_progress: run.mark_in_progress().ok(),
             run,
             inside: None,
             has_runner_failed: false,
-            record,
-            link,
+            supervisor,
+            messages,
             _kept_setups: kept,
         })
     }
 
     /// Passes the events on until the simulation ends. If it stops before, returns the processes of the nodes.
-    /// If gdb can let it go on, a second call follows the rest. A run that fails in a tree starts again cold, and
-    /// the observers then get its events from the beginning.
+    /// If gdb can let it go on, a second call follows the rest.
     ///
     /// # Errors
     /// As for [`run`].
     pub async fn follow(
         &mut self,
         observers: &[Arc<dyn Observer>],
-        interrupt: watch::Receiver<bool>,
-    ) -> Result<Option<Vec<StoppedNode>>, Failure> {
-        let followed = self.follow_link(observers, interrupt.clone()).await;
-        let (Err(failure), Link::Tree { lease, .. }) = (&followed, &mut self.link) else { return followed };
-        lease.end();
-        if *interrupt.borrow() {
-            return Err(Failure { exit: Exit::Interrupted, text: "the run was interrupted".to_owned() });
-        }
-        // A checkpoint may be the cause of any failure. It is if the cold run does not fail.
-        let failed = self.restart_cold(&failure.text)?;
-        let cold = self.follow_link(observers, interrupt).await;
-        if let (Ok(_), Link::Tree { lease, .. }) = (&cold, failed) {
-            lease.give_up(&failure.text);
-        }
-        cold
-    }
-
-    /// Returns the link that has failed.
-    fn restart_cold(&mut self, reason: &str) -> Result<Link, Failure> {
-        let emptied = fs::remove_dir_all(self.run.path()).and_then(|()| fs::create_dir(self.run.path()));
-        emptied.map_err(|error| unsaved(&self.run, &error))?;
-        self.record.start = Start::Cold;
-        self.record.no_checkpoint = Some(reason.to_owned());
-        save_inputs(&self.test, &self.record, &self.run)?;
-        self.in_progress = self.run.mark_in_progress().ok();
-        self.inside = None;
-        self.has_runner_failed = false;
-        Ok(std::mem::replace(&mut self.link, Link::cold(&self.test.program, &self.run, None)?))
-    }
-
-    async fn follow_link(
-        &mut self,
-        observers: &[Arc<dyn Observer>],
         mut interrupt: watch::Receiver<bool>,
     ) -> Result<Option<Vec<StoppedNode>>, Failure> {
-        let Some(pid) = self.link.pid()? else { return Ok(None) };
+        let Some(pid) = self.supervisor.id() else { return Ok(None) };
         let mut failure = None;
         let mut is_interrupted = false;
         let start = Instant::now();
         let mut setup = None;
         loop {
-            let message = tokio::select! {
-                message = self.link.next_message() => message?,
+            let line = tokio::select! {
+                line = self.messages.next_line() => line.map_err(Failure::machine)?,
                 // Virtual time may pass slowly, and observers should still hear of the set-up.
                 () = tokio::time::sleep(Duration::from_secs(1)), if setup.is_some() => {
                     setup.iter().for_each(|progress| observers.iter().for_each(|it| it.observe_setup(progress)));
@@ -239,7 +187,7 @@ impl Simulated {
                     continue;
                 }
             };
-            match message {
+            match line.map(|line| serde_json::from_str(&line)).transpose().map_err(Failure::trouble)? {
                 Some(Message::Setup(progress)) => {
                     observers.iter().for_each(|observer| observer.observe_setup(&progress));
                     setup = Some(progress);
@@ -257,18 +205,11 @@ impl Simulated {
                 Some(Message::Stopped) => {
                     return Ok(self.inside.as_ref().map(|inside| stopped::find(pid, inside)));
                 }
-                Some(Message::BranchEnded(report)) => {
-                    if let Link::Tree { lease, .. } = &mut self.link {
-                        lease.give_back(&report, is_interrupted);
-                    }
-                    return failure.map_or(Ok(None), Err);
-                }
-                Some(Message::TreeFailed(reason)) => return Err(Failure::trouble(reason)),
-                Some(Message::Discarded(_)) => {}
                 None => break,
             }
         }
-        let died = self.link.wait().await.err();
+        let status = self.supervisor.wait().await.map_err(Failure::machine)?;
+        let died = (!status.success()).then(|| Failure::trouble(format!("the simulator has ended: {status}")));
         failure.or(died).map_or(Ok(None), Err)
     }
 

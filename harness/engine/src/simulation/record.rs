@@ -50,26 +50,6 @@ pub struct Record {
     /// The folder with the results of the nodes' setups. It may be gone after the run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) kept_setups: Option<PathBuf>,
-    #[doc(hidden)]
-    #[serde(default)]
-    pub start: Start,
-    /// The reason why this run could not save or restore a checkpoint, for the user.
-    #[doc(hidden)]
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub no_checkpoint: Option<String>,
-}
-
-/// The way in which a simulation has begun.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Start {
-    /// From the beginning, and without checkpoints.
-    #[default]
-    Cold,
-    /// From the beginning, but it may have saved checkpoints. So it needs the same checks as a branch.
-    Saving,
-    /// From a checkpoint at this time since the start of the workload, which has saved so many system calls.
-    Branch { from_ns: u64, calls: u64 },
 }
 
 /// Versions that recorded no architecture had only this one.
@@ -128,8 +108,6 @@ impl Record {
             keeping: None,
             timeline: None,
             kept_setups: None,
-            start: Start::Cold,
-            no_checkpoint: None,
         })
     }
 
@@ -214,19 +192,6 @@ impl Record {
             return Ok(&new.hash);
         }
         Err(format!("{}. {}", difference_in(period, epoch), self.cause(earlier, [new, old])))
-    }
-
-    /// Says when two runs with the same inputs first differ, if they do. `epoch` is as for [`Record::repeats`].
-    #[doc(hidden)]
-    pub fn first_difference(&self, other: &Record, epoch: Option<u64>) -> Option<String> {
-        let (Some(ours), Some(theirs)) = (&self.fingerprint, &other.fingerprint) else {
-            return self.repeats(other, epoch).err();
-        };
-        let difference = difference_in(ours.divergence(theirs)?, epoch);
-        Some(match ours.inexact.as_ref().or(theirs.inexact.as_ref()) {
-            Some(reason) => format!("{difference}, and one of them was not exact: {reason}"),
-            None => difference,
-        })
     }
 
     /// Checks that this run is the same as an earlier one up to the last checkpoint before a time of the monotonic clock.

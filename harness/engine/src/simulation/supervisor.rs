@@ -98,11 +98,11 @@ fn simulate(run: &RunDir, stop_at_ns: Option<i64>) -> Result<(), String> {
     check_end(&probed.outcome.end)
 }
 
-pub(super) fn call_log(run: &RunDir) -> Option<PathBuf> {
+fn call_log(run: &RunDir) -> Option<PathBuf> {
     env::var_os(CALLS[0]).map(|_| run.path().join(CALLS[1]))
 }
 
-pub(super) fn probes_of(record: &Record, run: &RunDir) -> io::Result<Probes> {
+fn probes_of(record: &Record, run: &RunDir) -> io::Result<Probes> {
     Ok(Probes {
         reader: Some(binaries::READER),
         may_preempt: may_preempt(record)?,
@@ -117,7 +117,7 @@ pub(super) fn probes_of(record: &Record, run: &RunDir) -> io::Result<Probes> {
 }
 
 /// Gives this process the namespaces and the mounts for a simulation, and returns that.
-pub(super) fn prepare(record: &Record) -> Result<Simulation, String> {
+fn prepare(record: &Record) -> Result<Simulation, String> {
     let mut simulation = simulation_of(record).map_err(|error| Mend(&error).to_string())?;
     let test = test_inside(record)?;
     enter_namespaces(record)?;
@@ -126,7 +126,7 @@ pub(super) fn prepare(record: &Record) -> Result<Simulation, String> {
     Ok(simulation)
 }
 
-pub(super) fn save_outcome(record: &mut Record, probed: &Probed, run: &RunDir) -> io::Result<()> {
+fn save_outcome(record: &mut Record, probed: &Probed, run: &RunDir) -> io::Result<()> {
     let Probed { outcome, stacks, observations, .. } = probed;
     record.fingerprint = Some(outcome.fingerprint.clone());
     record.is_stopped = outcome.end == End::Stopped;
@@ -141,7 +141,7 @@ pub(super) fn save_outcome(record: &mut Record, probed: &Probed, run: &RunDir) -
 }
 
 /// Copies the run's folder out of the simulation.
-pub(super) fn copy_run(logs: &[Growth], run: &RunDir) -> io::Result<()> {
+fn copy_run(logs: &[Growth], run: &RunDir) -> io::Result<()> {
     let inside = Path::new(RUNS).join("latest");
     if inside.exists() {
         RunDir::new(&inside).copy_to(run)?;
@@ -150,7 +150,7 @@ pub(super) fn copy_run(logs: &[Growth], run: &RunDir) -> io::Result<()> {
     Ok(())
 }
 
-pub(super) fn check_end(end: &End) -> Result<(), String> {
+fn check_end(end: &End) -> Result<(), String> {
     match end {
         End::Failed(reason) => Err(format!("the simulation cannot go on: {reason}")),
         End::Exited(code @ 1..) => Err(format!("the harness in the simulation has ended with the code {code}")),

@@ -21,7 +21,7 @@ pub struct RunSpec {
     /// Set in a replay for `explain`, which needs them even if the run is valid.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub saves_file_operations: bool,
-    /// A cued trial goes on with this seed from the start of its workload, so that trials with one start differ.
+    /// A cued trial goes on with this seed from the start of its workload, so that runs with one start differ.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub branch_seed: Option<u64>,
     /// Whether the programs of a simulation may use only one CPU. Their runtimes then make fewer system calls.
@@ -39,9 +39,6 @@ pub struct RunSpec {
     /// calls optional. It is no input of a simulation.
     #[serde(skip)]
     pub idle_nemeses: Vec<String>,
-    /// Allows a simulation to use checkpoints. It is no input of the simulation, and `None` is a cold start.
-    #[serde(skip)]
-    pub branching: Option<Branching>,
 }
 
 /// Where the data that a system file's `setup` writes comes from.
@@ -61,13 +58,6 @@ impl SetupUse {
     fn is_own(&self) -> bool {
         *self == SetupUse::Own
     }
-}
-
-/// The wishes of a test that may start from a checkpoint.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Branching {
-    /// The times since the start of the workload at which later tests will probably branch off. 0 is right after the start.
-    pub save_at_ns: Vec<u64>,
 }
 
 impl RunSpec {

@@ -108,7 +108,7 @@ pub async fn run<F: Future<Output = Ended>>(
 fn plan(test: RunSpec, faults: &[PlannedFault], failure_ns: u64, folder: &RunDir) -> (RunSpec, Vec<PlannedFault>) {
     let length = Duration::from_nanos(failure_ns) + MARGIN;
     let kept = retained(faults, |position| faults[position].kind.needs.starts_programs());
-    let mut control = test.with(|base| Test {
+    let control = test.with(|base| Test {
         time_limit_ms: test.time_limit_ms.min(length.as_millis() as u64),
         end_after_faults_ms: None,
         fail_fast: false,
@@ -117,8 +117,6 @@ fn plan(test: RunSpec, faults: &[PlannedFault], failure_ns: u64, folder: &RunDir
         out: folder.path().join(FOLDER),
         ..base
     });
-    // It decides a verdict, and no later run checks it.
-    control.branching = None;
     (control, beginning_before(&kept, length))
 }
 

@@ -14,7 +14,7 @@ use crate::{
     words::{count, duration_of},
 };
 use serde::{Deserialize, Serialize};
-use std::{fmt, mem, time::Duration};
+use std::{fmt, time::Duration};
 
 /// A busy moment can spoil a measurement of the rate. So it is repeated each time that the trials have grown by this factor.
 const GROWTH: u64 = 6;
@@ -26,8 +26,6 @@ pub(super) struct Calibration {
     pub measured: Option<Measured>,
     /// Whether an operation has succeeded in such a trial.
     pub has_served: bool,
-    /// Whether the sources have begun anew. Those that repeat prefixes need a trial to begin with.
-    pub is_first_trial_due: bool,
     /// The number of drawn trials at the last measurement of the rate.
     last_drawn: u64,
 }
@@ -210,9 +208,6 @@ impl Search<'_> {
 
     /// Returns a further trial without faults, if one is due.
     pub(super) fn next_measurement(&mut self) -> Result<Option<Proposal>, Failure> {
-        if mem::take(&mut self.calibration.is_first_trial_due) {
-            return self.variants.first().fail_over_trial(self.next_seed()).map(Some);
-        }
         let is_half_over = self.has_drawn && self.budget.left() < self.budget.total() / 2;
         if (self.state.drawn >= GROWTH || is_half_over)
             && let Some(real) = self.comparison.as_mut().and_then(|comparison| comparison.real_run.take())

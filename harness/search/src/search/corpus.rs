@@ -1,23 +1,16 @@
 //! The corpus: clean trials, and the times at which they reached each event and each crash point. A new trial repeats the
 //! *prefix* of one up to such a time, so a rare situation has to arise only once.
 
-use super::{
-    Trial,
-    draw::{Chance, Draw, Rng},
-    sources::Order,
-    starts::Starts,
-};
+use super::{Trial, draw::Rng, sources::Order};
 use crate::{
     nemesis::{Cue, Sighting},
     points::{Passing, Sending},
-    seed,
     shrink::cut::retained,
 };
 use rand::{RngExt, seq::IndexedRandom};
 use serde::{Deserialize, Serialize};
 use std::{
     collections::{BTreeMap, BTreeSet},
-    mem,
     time::Duration,
 };
 
@@ -31,8 +24,6 @@ pub(super) struct Corpus {
     pub points: Targets<Passing>,
     #[serde(default)]
     pub messages: Targets<Sending>,
-    #[serde(default)]
-    pub starts: Starts,
     /// The targets of `points`. Two sources try them.
     #[serde(default)]
     pub point_order: Order,
@@ -60,32 +51,6 @@ impl Corpus {
         let number = used.last().map_or(0, |last| last + 1);
         self.trials.insert(number, trial);
         number
-    }
-
-    /// Draws a hit of a target. Those soon after a checkpoint are likelier, because a prefix costs time and shows nothing new.
-    /// Some draws ignore the time, so that deep states get checkpoints, too.
-    pub fn take<T: Clone>(
-        &mut self,
-        targets_of: fn(&mut Corpus) -> &mut Targets<T>,
-        name: &str,
-        is_preferred: impl Fn(&T) -> bool,
-        draw: &mut Draw<'_>,
-    ) -> Option<Hit<T>> {
-        let mut targets = mem::take(targets_of(self));
-        let is_deep = draw.shares_starts && seed::rng(draw.seed, "depth").seldom();
-        let distance = |hit: &Hit<T>| {
-            let Some(trial) = self.trials.get(&hit.trial).filter(|_| draw.shares_starts) else {
-                return Duration::from_nanos(hit.time_ns);
-            };
-            let time_ns = if is_deep { 0 } else { hit.time_ns };
-            match self.starts.saved_before(trial, time_ns) {
-                Some(saved_ns) => Duration::from_nanos(time_ns - saved_ns),
-                None => Duration::from_nanos(time_ns) + draw.costs.length_for_cpu(&trial.test, draw.costs.start().cpu),
-            }
-        };
-        let hit = targets.take(name, is_preferred, distance, &mut draw.rng);
-        *targets_of(self) = targets;
-        hit
     }
 
     pub fn trial(&self, number: u64) -> Option<&Trial> {
@@ -137,18 +102,12 @@ impl<T: Clone> Targets<T> {
     }
 
     /// Draws a hit, a preferred one if there is any. It leaves the corpus unless it is the last of its target.
-    /// `distance` is the cost to reach a hit, as the length of a workload.
-    fn take(
-        &mut self,
-        name: &str,
-        is_preferred: impl Fn(&T) -> bool,
-        distance: impl Fn(&Hit<T>) -> Duration,
-        rng: &mut Rng,
-    ) -> Option<Hit<T>> {
+    /// Early hits are likelier, because a prefix costs time and shows nothing new.
+    pub fn take(&mut self, name: &str, is_preferred: impl Fn(&T) -> bool, rng: &mut Rng) -> Option<Hit<T>> {
         let hits = self.0.get_mut(name)?;
         let has_preferred = hits.iter().any(|hit| is_preferred(&hit.detail));
         let fitting = Vec::from_iter((0..hits.len()).filter(|at| !has_preferred || is_preferred(&hits[*at].detail)));
-        let weight = |at: &usize| (1.0 + distance(&hits[*at]).as_secs_f64()).powi(-3);
+        let weight = |at: &usize| (1.0 + Duration::from_nanos(hits[*at].time_ns).as_secs_f64()).powi(-3);
         let position = *fitting.choose_weighted(rng, weight).ok()?;
         Some(if hits.len() > 1 { hits.remove(position) } else { hits[position].clone() })
     }
@@ -157,6 +116,7 @@ impl<T: Clone> Targets<T> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::seed;
 
     #[test]
     fn a_preferred_hit_comes_however_late_it_is_and_the_last_hit_stays() {
@@ -166,8 +126,7 @@ mod tests {
             let hit = Hit { trial: 0, time_ns: second * 1_000_000_000, situation: None, detail: second };
             targets.add("write".to_owned(), hit, rng);
         }
-        let distance = |hit: &Hit<u64>| Duration::from_nanos(hit.time_ns);
-        let taken = [(); 3].map(|()| targets.take("write", |second| *second > 0, distance, rng).map(|hit| hit.detail));
+        let taken = [(); 3].map(|()| targets.take("write", |second| *second > 0, rng).map(|hit| hit.detail));
         assert_eq!(taken, [Some(100), Some(0), Some(0)]);
     }
 }

@@ -80,47 +80,20 @@ fn work(test: &RunSpec, faults: &[PlannedFault]) -> f64 {
     work_per_second(test.rate) * Duration::from_millis(test.time_limit_ms).as_secs_f64() + in_bursts as f64
 }
 
-fn work_after(time_ns: u64, test: &RunSpec, faults: &[PlannedFault]) -> f64 {
-    let skipped = time_ns as f64 / (test.time_limit_ms.max(1) as f64 * 1e6);
-    work(test, faults) * (1.0 - skipped).max(0.0)
-}
-
 impl Costs {
     pub fn note(&mut self, Trial { test, faults, .. }: &Trial, cost: Cost, start_percent: u32) {
         let start_share = f64::from(start_percent.min(100)) / 100.0;
         self.start = cost.times(start_share);
-        self.add(cost.times(1.0 - start_share), work(test, faults));
-    }
-
-    /// Notes a trial that has gone on from a checkpoint at this time.
-    pub fn note_branch(&mut self, Trial { test, faults, .. }: &Trial, cost: Cost, from_ns: u64) {
-        self.add(cost, work_after(from_ns, test, faults));
-    }
-
-    fn add(&mut self, cost: Cost, work: f64) {
-        self.spent = self.spent.times(0.75).plus(cost);
-        self.work = self.work * 3 / 4 + work.ceil() as u64;
-    }
-
-    pub fn start(&self) -> Cost {
-        self.start
+        self.spent = self.spent.times(0.75).plus(cost.times(1.0 - start_share));
+        self.work = self.work * 3 / 4 + work(test, faults).ceil() as u64;
     }
 
     fn of_work(&self, work: f64) -> Cost {
         self.spent.times(work / self.work.max(1) as f64)
     }
 
-    /// Returns the cost of a test from a checkpoint at this time, or else from a cold start.
-    pub fn of(&self, test: &RunSpec, faults: &[PlannedFault], from_ns: Option<u64>) -> Cost {
-        match from_ns {
-            Some(time_ns) => self.of_work(work_after(time_ns, test, faults)),
-            None => self.start.plus(self.of_work(work(test, faults))),
-        }
-    }
-
-    /// Returns the length with which a test takes this CPU time.
-    pub fn length_for_cpu(&self, test: &RunSpec, cpu: Duration) -> Duration {
-        cpu.div_f64(self.of_work(work_per_second(test.rate)).cpu.max(CALL).as_secs_f64())
+    pub fn of(&self, test: &RunSpec, faults: &[PlannedFault]) -> Cost {
+        self.start.plus(self.of_work(work(test, faults)))
     }
 
     /// Returns the length with which a test takes this wall time.

@@ -2,7 +2,6 @@
 
 use super::{
     Finding, Observed, Search, TestRules,
-    branches::start_of,
     calibration::rate_of,
     checked::Checked,
     cost::Cost,
@@ -59,7 +58,6 @@ impl Search<'_> {
         self.state.note_reports(&evidence, folder, &self.folder)?;
         let end = self.pass_to_triage(&task, &finished, decisions, &source)?;
         self.state.count(&end, task.is_drawn());
-        self.count_trusted(start_of(&proposal.test, outcome), outcome, &end);
         if let End::Undecided(kind, reason) = &end {
             self.keep_first(*kind, reason, proposal, run.as_deref())?;
         }

@@ -16,7 +16,6 @@ use crate::{
     nemesis::Sighting,
     points::Recording,
     series::{Outcome, Proposal},
-    simulation::Start,
     span::Span,
     store::{RunDir, read_json},
     test::RunSpec,
@@ -99,7 +98,7 @@ impl Search<'_> {
     ) -> Result<(), Failure> {
         let Finished { proposal: proposal @ Proposal { test, faults, .. }, outcome, recording, .. } = finished;
         let run = RunDir::new(finished.run);
-        let mut observations: Observations = read_json(&run.observations()).unwrap_or_default();
+        let observations: Observations = read_json(&run.observations()).unwrap_or_default();
         self.note_functions(&run, &observations).map_err(Failure::trouble)?;
         let space = self.variants.of(&test.variant);
         if !matches!(task, Task::Explore { .. } | Task::Measure { .. })
@@ -110,12 +109,7 @@ impl Search<'_> {
         let prefix_ns = self.open_trial(task, test).and_then(|open| open.trial.prefix_ns);
         let trial = Trial { test: test.clone(), faults: faults.clone(), is_bearable: task.is_bearable(), prefix_ns };
         let cost = self.counted(finished.cost, outcome);
-        // The counted calls of a branch include those before its checkpoint.
-        let start = record(outcome).filter(|_| !self.budget.counts_trials()).map(|record| record.start);
-        if let Some(Start::Branch { from_ns, .. }) = start {
-            observations.start_percent = 0;
-            self.checkpoint.costs.note_branch(&trial, cost, from_ns);
-        } else if test.deterministic && test.walk.is_none() && !trial.pauses_threads() && !cost.cpu.is_zero() {
+        if test.deterministic && test.walk.is_none() && !trial.pauses_threads() && !cost.cpu.is_zero() {
             self.checkpoint.costs.note(&trial, cost, observations.start_percent);
         }
         let is_usual = judged.is_clean && trial.is_bearable && test.fail_over() == space.usual.fail_over();

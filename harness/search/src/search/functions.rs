@@ -48,11 +48,6 @@ impl Search<'_> {
         }
     }
 
-    pub(super) fn forget_functions(&mut self) {
-        self.functions.reached = Reached::default();
-        let _absent = fs::remove_file(self.folder.join(FILE));
-    }
-
     pub(super) fn note_functions(&mut self, run: &RunDir, observations: &Observations) -> io::Result<()> {
         self.functions.cost += observations.coverage_cost;
         for (path, reason) in &observations.unreadable {

@@ -3,19 +3,16 @@
 //! [`Search`] is the strategy of that series. Its first trials measure the system, and the lengths of all later faults are
 //! multiples of its failover. Then the `scheduler` divides the time between the `sources`, each of which is one technique.
 //! They `draw` their trials from a [`Space`], whose [`Planner`] makes the test. `triage` turns failures into findings, and
-//! [`State`] counts all outcomes and gives the verdict. Simulations share their `starts`, and `branches` checks those that go
-//! on from a checkpoint.
+//! [`State`] counts all outcomes and gives the verdict.
 //!
 //! # Real or deterministic trials
 //!
 //! Unless the user chooses, the search simulates one short trial twice. Its trials are real if the budget is under a
 //! minute, if a simulation costs too much CPU time, or if the fingerprints differ. A failure that shows without faults in
 //! three simulations, and in neither of two real runs, is a limit of the simulator and no finding. A long search ends
-//! with real trials, because a simulation cannot show everything. With checkpoints, the start of a simulation has an
-//! allowance of its own.
+//! with real trials, because a simulation cannot show everything.
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
-mod branches;
 #[allow(clippy::disallowed_methods)]
 mod budget;
 mod calibration;
@@ -37,7 +34,6 @@ mod run;
 mod scheduler;
 mod sources;
 mod space;
-mod starts;
 mod state;
 #[allow(clippy::disallowed_methods)]
 mod strategy;

@@ -2,7 +2,6 @@
 
 use super::{
     Accepted, Limits, State, Variants,
-    branches::Branches,
     budget::Budget,
     calibration::Calibration,
     comparison::Comparison,
@@ -64,7 +63,6 @@ pub struct Search<'a> {
     pub(super) checkpoint: Checkpoint,
     pub(super) calibration: Calibration,
     pub(super) triage: Triage,
-    pub(super) branches: Branches,
     pub(super) functions: Functions,
     /// The trials that run, by their folder.
     pub(super) running: BTreeMap<PathBuf, Running>,
@@ -108,7 +106,6 @@ impl<'a> Search<'a> {
             folder,
             calibration: Calibration::default(),
             triage: Triage::default(),
-            branches: Branches::default(),
             running: BTreeMap::new(),
             comparing: BTreeMap::new(),
             unjudged: Vec::new(),
@@ -126,7 +123,6 @@ impl<'a> Search<'a> {
     pub fn run(&mut self, series: &mut Series) -> Result<(), Failure> {
         (series.keep, series.is_verbose) = (Keep::All, false);
         (series.processor_share, series.jobs_max) = (PROCESSOR_SHARE, JOBS_MAX.max(threads()));
-        self.branches.pool = series.checkpoints.are_on().then(|| series.checkpoints.clone());
         series.setups = Setups::of_search(self.trials_folder());
         self.state.is_finished = false;
         self.state.counts_trials = self.budget.counts_trials();
@@ -178,7 +174,6 @@ impl<'a> Search<'a> {
         }
         let drawn_before = self.state.drawn;
         self.search_worlds(series)?;
-        self.end_branches();
         let used = Vec::from_iter(self.sources.iter().filter(|name| self.state.sources.contains_key(*name)).cloned());
         if !used.is_empty() {
             self.state.gaps.add(Gap::ChosenSources { sources: used }, self.state.drawn - drawn_before);
@@ -241,7 +236,7 @@ impl<'a> Search<'a> {
         for number in Vec::from_iter(unfinished.map(|finding| finding.number)) {
             self.save_first_test(number, 0)?;
         }
-        self.resume_branches();
+        self.triage.suspects = self.state.branching.waiting_suspects();
         self.settle(None, None)?;
         self.state.doubts.clone().iter().try_for_each(|doubt| self.begin_replays(doubt))
     }

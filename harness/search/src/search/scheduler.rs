@@ -10,7 +10,7 @@ use super::{
 };
 use serde::{Deserialize, Serialize, Serializer};
 use serde_json::Value;
-use std::{collections::BTreeMap, mem, time::Duration};
+use std::{collections::BTreeMap, time::Duration};
 
 #[derive(Serialize, Deserialize)]
 pub(super) struct Scheduler {
@@ -59,13 +59,12 @@ impl Scheduler {
         self
     }
 
-    /// Returns the trial of the first source in turn that has one. `cost` also gets the time of its checkpoint, and is
-    /// `None` for a trial that exceeds the budget.
+    /// Returns the trial of the first source in turn that has one. `cost` is `None` for a trial that exceeds the budget.
     pub fn propose(
         &mut self,
         draw: &mut Draw<'_>,
         is_enabled: impl Fn(&str) -> bool,
-        mut cost: impl FnMut(&Trial, Option<u64>) -> Option<Duration>,
+        mut cost: impl FnMut(&Trial) -> Option<Duration>,
     ) -> Result<Option<Trial>, String> {
         let mut order = Vec::from_iter((0..self.slots.len()).filter(|at| is_enabled(self.slots[*at].entry.name)));
         order.sort_by_key(|at| {
@@ -76,7 +75,6 @@ impl Scheduler {
                 self.next_debt(slot, draw.space),
             )
         });
-        let busy = Vec::from_iter(self.open.values().map(|open| open.trial.test.seed));
         for (turn, at) in order.iter().enumerate() {
             let slot = &mut self.slots[*at];
             let Some(mut trial) = slot.source.propose(draw, &mut self.corpus)? else { continue };
@@ -86,10 +84,7 @@ impl Scheduler {
             equip(&mut trial.test, &trial.faults);
             draw.make_cheaper(&mut trial);
             draw.choose_setups(&mut trial);
-            let starts = &mut self.corpus.starts;
-            starts.share(&mut trial, slot.source.needs(), draw, &busy);
-            let Some(expected) = cost(&trial, starts.branch_time(&trial)) else { continue };
-            starts.note(&trial, &draw.costs, busy.len());
+            let Some(expected) = cost(&trial) else { continue };
             let (source, debt) = (slot.entry.name.to_owned(), slot.debt);
             // A source saves no time for later while it has no trial.
             for idle in &order[..turn] {
@@ -111,16 +106,6 @@ impl Scheduler {
         let (number, open) = self.open.iter_mut().find(|(_, open)| !open.is_running)?;
         open.is_running = true;
         Some((*number, open.trial.clone()))
-    }
-
-    /// Notes that the caller begins such a trial again. Returns whether it was open.
-    pub fn claim(&mut self, number: u64) -> bool {
-        self.open.get_mut(&number).is_some_and(|open| !mem::replace(&mut open.is_running, true))
-    }
-
-    /// Lets the sources forget all their tries.
-    pub fn reset(&mut self) {
-        *self = Scheduler { open: mem::take(&mut self.open), ..Scheduler::default() };
     }
 
     pub fn open(&self, number: u64) -> Option<&Open> {

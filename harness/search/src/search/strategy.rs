@@ -2,7 +2,6 @@
 
 use super::{
     Search, Trial,
-    branches::{ColdReplay, HeldBranch},
     budget::TRIAL_PARTS,
     calibration::Measured,
     comparison::Comparison,
@@ -21,7 +20,7 @@ use crate::{
     words::{count, duration_of, plural},
 };
 use std::{
-    fs, mem,
+    mem,
     time::{Duration, Instant},
 };
 
@@ -33,15 +32,11 @@ const STARTS_POLL: Duration = Duration::from_millis(250);
 const DRAWS_MAX: u64 = 4;
 /// A simulation that outlasts the budget by this time is interrupted.
 const OVERTIME: Duration = Duration::from_secs(15);
-/// The factor for the limits of a cold replay. It has to get as far as its branch did.
-const COLD_FACTOR: u32 = 2;
 /// Triage may go so far beyond a given number of trials. Each of its trials can bring new findings.
 const EXTRA_TRIALS_MAX: u64 = 100;
 
 pub(super) struct Running {
     pub task: Task,
-    /// The branch whose cold replay this is.
-    branch: Option<HeldBranch>,
     pub start: Instant,
     pub is_simulated: bool,
     pub has_faults: bool,
@@ -59,13 +54,6 @@ pub(super) struct Unjudged {
     cost: Cost,
 }
 
-impl Running {
-    /// Returns whether the run counts against the share of triage.
-    pub fn is_triage(&self) -> bool {
-        self.task.is_refining() || self.branch.as_ref().is_some_and(|branch| !branch.is_sample)
-    }
-}
-
 impl Search<'_> {
     /// Returns the seed for a trial that is not from a source.
     pub(super) fn next_seed(&self) -> u64 {
@@ -76,14 +64,14 @@ impl Search<'_> {
         self.budget.total().mul_f64(self.jobs())
     }
 
-    /// Returns the wall time that a trial takes from a cold start.
+    /// Returns the wall time that a trial takes.
     pub(super) fn cost(&self, trial: &Proposal) -> Duration {
         self.cost_of(&trial.test, &trial.faults)
     }
 
     pub(super) fn cost_of(&self, test: &RunSpec, faults: &[PlannedFault]) -> Duration {
         if test.deterministic {
-            return self.checkpoint.costs.of(test, faults, None).wall;
+            return self.checkpoint.costs.of(test, faults).wall;
         }
         let overhead = self.state.profile.as_ref().map(|it| it.overhead.0).unwrap_or_default();
         Duration::from_millis(test.time_limit_ms) + overhead + self.vain_recovery(test)
@@ -101,7 +89,7 @@ impl Search<'_> {
             return Ok(None);
         }
         // The verdict needs these short trials, so they may outlast the budget.
-        if let confirmation @ Some(_) = self.branches.second_replay.take().or_else(|| self.next_confirmation()) {
+        if let confirmation @ Some(_) = self.next_confirmation() {
             return Ok(confirmation);
         }
         let extra_trials = self.budget.last_trial.and_then(|last| self.state.trials.checked_sub(last));
@@ -113,6 +101,9 @@ impl Search<'_> {
         }
         if self.running.len() as f64 >= self.jobs() || self.awaits_starts() || self.awaits_quiet() {
             return Ok(None);
+        }
+        if let suspect @ Some(_) = self.next_suspect()? {
+            return Ok(suspect);
         }
         let is_triage_due = !self.must_triage_wait();
         let refinement = if is_triage_due { self.next_refinement()? } else { None };
@@ -150,11 +141,9 @@ impl Search<'_> {
                 false => Effort::FULL,
             };
             let avoided = self.state.avoided(space, seed);
-            let shares_starts = space.usual.deterministic && self.shares_starts();
             let mut draw = Draw {
                 costs,
                 effort,
-                shares_starts,
                 are_faults_due: self.are_faults_due() && !space.kinds.is_empty(),
                 left,
                 ..Draw::new(space, &self.state, &profile, seed, avoided)
@@ -162,9 +151,8 @@ impl Search<'_> {
             let mut scheduler = self.checkpoint.schedulers.remove(&space.id).unwrap_or_default().with_all_sources();
             let mut cheapest = self.cheapest;
             let is_enabled = |name: &str| self.sources.is_empty() || self.sources.iter().any(|it| it == name);
-            let trial = scheduler.propose(&mut draw, is_enabled, |Trial { test, faults, .. }, from_ns| {
-                let cost =
-                    if from_ns.is_some() { costs.of(test, faults, from_ns).wall } else { self.cost_of(test, faults) };
+            let trial = scheduler.propose(&mut draw, is_enabled, |Trial { test, faults, .. }| {
+                let cost = self.cost_of(test, faults);
                 cheapest = Some(cheapest.map_or(cost, |cheapest| cheapest.min(cost)));
                 (cost <= left || self.budget.counts_trials()).then_some(cost)
             });
@@ -195,15 +183,14 @@ impl Search<'_> {
         equip(test, faults);
     }
 
-    /// Notes that a run begins. `branch` is the one that it replays.
-    fn begin(&mut self, trial: Proposal, task: Task, branch: Option<HeldBranch>) -> Proposal {
+    /// Notes that a run begins.
+    fn begin(&mut self, trial: Proposal, task: Task) -> Proposal {
         // Crash states start hundreds of processes, each of which would need its breakpoints.
         if task.is_drawn() && trial.test.walk.is_none() {
             self.ask_for_functions(&trial.test);
         }
         let running = Running {
             task,
-            branch,
             is_simulated: trial.test.deterministic,
             has_faults: !trial.faults.is_empty(),
             start: Instant::now(),
@@ -213,35 +200,6 @@ impl Search<'_> {
         self.running.insert(trial.test.out.clone(), running);
         self.jobs.peak = self.jobs.peak.max(self.running.len());
         trial
-    }
-
-    /// Compares a simulation with the run that it repeats, or holds it back for a cold replay. Returns the task of a trial
-    /// that has ended.
-    fn checked(
-        &mut self,
-        running: Running,
-        trial: &Proposal,
-        outcome: &Outcome,
-        cost: Cost,
-    ) -> Result<Option<Task>, Failure> {
-        let Running { task, branch, .. } = running;
-        if let Some(branch) = branch {
-            let is_counted = branch.is_counted;
-            self.end_cold_replay(branch, trial, outcome)?;
-            if is_counted {
-                if self.state.branching.confirmed > 0 {
-                    let _absent = fs::remove_dir_all(&trial.test.out);
-                    return Ok(None);
-                }
-                self.state.count_start(&trial.test);
-            }
-            return Ok(Some(task));
-        }
-        if let Task::Repeat { first: Some(first), .. } = &task {
-            self.end_second_replay(first, outcome)?;
-        }
-        self.count_branching(&task, &trial.test, outcome);
-        self.hold_back(task, trial, outcome, cost)
     }
 
     /// Runs trials until there are no more, and judges those that an interruption has left waiting.
@@ -266,8 +224,9 @@ impl Search<'_> {
         let outcome = &self.excused_unless(task.needs_fault(&outcome), &proposal, &outcome)?;
         // The end of a trial deletes its history.
         self.calibration.measured = self.state.profile.is_none().then(|| Measured::of(&proposal, outcome, cost.wall));
+        let suspect = task.suspect();
         let end = self.end_trial(task, &proposal, outcome, cost)?;
-        self.delete_dropped()?;
+        suspect.map_or(Ok(()), |id| self.end_suspect(id, outcome))?;
         self.check_service(outcome, &end);
         let is_line_due = self.last_line.elapsed() >= PROGRESS;
         if is_line_due {
@@ -300,20 +259,10 @@ impl Strategy for Search<'_> {
             self.comparing.insert(run.test.out.clone(), Instant::now());
             return Ok(Some(run));
         }
-        if let Some(ColdReplay { trial, task, branch }) = self.next_cold_replay()? {
-            return Ok(Some(self.begin(trial, task, Some(branch))));
-        }
-        let Some((mut trial, task)) = self.next()? else {
-            return Ok(self
-                .last_sample()
-                .map(|ColdReplay { trial, task, branch }| self.begin(trial, task, Some(branch))));
-        };
+        let Some((mut trial, task)) = self.next()? else { return Ok(None) };
         self.state.count_start(&trial.test);
         self.prepare(&mut trial);
-        if !task.may_branch() || !self.may_branch() {
-            trial.test.branching = None;
-        }
-        Ok(Some(self.begin(trial, task, None)))
+        Ok(Some(self.begin(trial, task)))
     }
 
     fn ask_again_after(&self) -> Option<Duration> {
@@ -336,7 +285,7 @@ impl Strategy for Search<'_> {
         self.state.trials_s += took.as_secs_f64();
         self.adapt_jobs(outcome, took);
         self.spend_share(&running, took);
-        let Some(task) = self.checked(running, proposal, outcome, cost)? else { return Ok(()) };
+        let task = running.task;
         if task.is_drawn() && outcome.is_interrupted() && !self.is_ended() && !self.budget.left().is_zero() {
             self.state.gaps.add(Gap::CutShort, 1);
         }
@@ -347,7 +296,6 @@ impl Strategy for Search<'_> {
     fn deadline(&self, proposal: &Proposal) -> Option<Instant> {
         let trial = self.running.get(&proposal.test.out).filter(|_| proposal.test.deterministic)?;
         self.budget.deadline(match trial.task {
-            _ if trial.branch.is_some() => self.budget.left() + OVERTIME + trial.expected * COLD_FACTOR,
             // The share has the expected time of the trial in reserve.
             Task::Attempt(..) | Task::Features(_) => trial.expected + self.share_left(),
             _ => self.budget.left() + OVERTIME,
@@ -364,9 +312,8 @@ impl Strategy for Search<'_> {
         // A simulation is cut short if it takes more than its part of the budget, and many times its expected time.
         // Nodes may exchange messages without a pause, which takes almost no virtual time.
         // A busy machine raises the expected time, so it cuts no trial short. Crash states have a limit of their own.
-        let factor = if trial.branch.is_some() { COLD_FACTOR } else { 1 };
         (trial.task.is_drawn() && test.walk.is_none())
-            .then(|| (trial.expected * TRIAL_PARTS).max(self.cpu_budget() / TRIAL_PARTS) * factor)
+            .then(|| (trial.expected * TRIAL_PARTS).max(self.cpu_budget() / TRIAL_PARTS))
     }
 
     fn is_done(&self) -> bool {

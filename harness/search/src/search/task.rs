@@ -4,7 +4,7 @@ use super::{
     Attempt,
     triage::{Control, FailedState},
 };
-use crate::{exit::Exit, points::Recording, series::Outcome, simulation::Record};
+use crate::{exit::Exit, points::Recording, series::Outcome};
 
 pub(super) enum Task {
     /// To measure the system. It has to bear the load of a trial that measures its failover.
@@ -23,15 +23,15 @@ pub(super) enum Task {
     Control(Box<Control>),
     /// To replay the unconfirmed limit with this number.
     Replay { number: u32, is_alone: bool },
-    /// To run the trial of a branch from a cold start. `first` is the record of an earlier cold run, with which it is compared.
-    Repeat { is_bearable: bool, first: Option<Box<Record>> },
+    /// To repeat the [suspect](super::state::Suspect) with this ID.
+    Suspect { id: u64, is_bearable: bool },
 }
 
 impl Task {
     /// Returns whether the system has to stay available under the load and the settings of the trial.
     pub fn is_bearable(&self) -> bool {
         match self {
-            Task::Measure { is_bearable } | Task::Explore { is_bearable, .. } | Task::Repeat { is_bearable, .. } => {
+            Task::Measure { is_bearable } | Task::Explore { is_bearable, .. } | Task::Suspect { is_bearable, .. } => {
                 *is_bearable
             }
             Task::Control(control) => control.is_bearable(),
@@ -49,9 +49,8 @@ impl Task {
         self.number().is_some()
     }
 
-    /// Returns whether the trial may use checkpoints. The others decide on a failure even if they are clean.
-    pub fn may_branch(&self) -> bool {
-        matches!(self, Task::Explore { .. } | Task::Attempt(_, Attempt { is_replay: false, .. }))
+    pub fn suspect(&self) -> Option<u64> {
+        if let Task::Suspect { id, .. } = self { Some(*id) } else { None }
     }
 
     /// Returns whether a violation in the trial needs its crash: the same run was clean without that.

@@ -2,7 +2,6 @@
 
 mod accepting;
 #[allow(clippy::disallowed_types)]
-mod branches;
 mod budget;
 mod checked;
 mod drawing;

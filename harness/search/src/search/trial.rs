@@ -39,11 +39,6 @@ impl Trial {
         Trial { test, faults, ..self }
     }
 
-    /// Returns the seed that holds during its workload.
-    pub(super) fn seed(&self) -> u64 {
-        self.test.branch_seed.unwrap_or(self.test.seed)
-    }
-
     pub(super) fn pauses_threads(&self) -> bool {
         self.faults.iter().any(|fault| fault.kind.traits.is_inside_code)
     }

@@ -1,4 +1,4 @@
-//! The choice between real and deterministic trials. Deterministic ones can branch, and their findings repeat exactly. Only
+//! The choice between real and deterministic trials. Deterministic ones can repeat a prefix, and their findings repeat exactly. Only
 //! real ones have threads that run at the same time, and the real TCP.
 
 use super::{
@@ -9,10 +9,9 @@ use crate::{
     exit::{Exit, Failure},
     series::{Outcome, Proposal, Series, Strategy},
     simulation::Record,
-    store::{RunDir, read_json},
+    store::RunDir,
     verdict::TroubleKind,
 };
-use simulator::Observations;
 use std::time::{Duration, Instant};
 
 /// A shorter search has no time to find out whether its system can be simulated.
@@ -28,8 +27,6 @@ const LATE_SIMULATING_MIN: Duration = Duration::from_secs(120);
 struct Probe {
     waiting: Vec<Proposal>,
     cpu_limit: Duration,
-    /// The further CPU time that the start may take, because later trials share theirs.
-    for_start: Duration,
     /// The CPU time of the last simulation that has ended.
     cpu: Duration,
     start: Instant,
@@ -59,7 +56,7 @@ impl Strategy for Probe {
     }
 
     fn cpu_limit(&self, _: &Proposal) -> Option<Duration> {
-        Some(self.cpu_limit + self.for_start)
+        Some(self.cpu_limit)
     }
 
     fn is_done(&self) -> bool {
@@ -72,7 +69,6 @@ impl Probe {
         Probe {
             waiting,
             cpu_limit: PROBE_MAX.min(budget / TRIAL_PARTS),
-            for_start: Duration::ZERO,
             cpu: Duration::ZERO,
             start: Instant::now(),
             deadline: Instant::now() + left,
@@ -84,7 +80,7 @@ impl Probe {
     fn obstacle(&self) -> Option<String> {
         let mut records = Vec::new();
         for (_, outcome, cost) in &self.ended {
-            if outcome.is_interrupted() || cost.cpu.mul_f64(1.0 - start_share(outcome)) > self.cpu_limit {
+            if outcome.is_interrupted() || cost.cpu > self.cpu_limit {
                 return Some(format!(
                     "a short simulation took more than {} of CPU time",
                     whole_seconds(self.cpu_limit)
@@ -98,12 +94,6 @@ impl Probe {
         let are_same = matches!(&records[..], [one, other] if one.repeats(other, None).is_ok());
         (!are_same).then(|| "two simulations of one seed differed; `doctor --deterministic` says why".to_owned())
     }
-}
-
-fn start_share(outcome: &Outcome) -> f64 {
-    let observations =
-        outcome.folder.as_ref().and_then(|run| read_json::<Observations>(&RunDir::new(run).observations()).ok());
-    observations.map_or(0.0, |it| f64::from(it.start_percent.min(100)) / 100.0)
 }
 
 pub(super) fn record(outcome: &Outcome) -> Option<Record> {
@@ -175,12 +165,8 @@ impl<'a> Search<'a> {
         // An application would lose its faults at messages, so it may take twice as long.
         let patience = if simulated.first().system.spec().is_application() { 2 } else { 1 };
         let mut probe = Probe::new(waiting, self.budget.total() * patience, self.budget.left());
-        if self.shares_starts() {
-            probe.for_start = PROBE_MAX.min(self.budget.total() / TRIAL_PARTS);
-        }
         series.jobs = Some(self.jobs.chosen.unwrap_or(2));
         series.run(&mut probe)?;
-        self.branches.are_needed = probe.cpu > probe.cpu_limit;
         let is_over = self.budget.left().is_zero() || self.is_ended();
         let is_valid = probe.ended.iter().all(|(_, outcome, _)| outcome.exit == Exit::Valid);
         let obstacle = match probe.obstacle() {
@@ -208,7 +194,6 @@ impl<'a> Search<'a> {
             let outcome = self.excused(trial, outcome)?;
             self.state.count_start(&trial.test);
             let task = Task::Measure { is_bearable: true };
-            self.count_branching(&task, &trial.test, &outcome);
             self.end_trial(task, trial, &outcome, *cost)?;
         }
         self.variants = given;

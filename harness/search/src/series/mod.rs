@@ -20,7 +20,7 @@ use crate::{
     future::BoxFuture,
     nemesis::PlannedFault,
     parallel::threads,
-    simulation::{Checkpoints, Launch, Setups, cpu::CpuMeter},
+    simulation::{Launch, Setups},
     store::RunDir,
     symptom::Symptom,
     test::RunSpec,
@@ -55,7 +55,7 @@ pub trait Host {
         faults: Vec<PlannedFault>,
         interrupt: watch::Receiver<bool>,
     ) -> BoxFuture<'static, Ended>;
-    /// As [`Host::run`]. A host with this default starts each simulation cold, and cannot vary one.
+    /// As [`Host::run`]. A host with this default cannot vary a simulation.
     fn launch(
         &self,
         test: RunSpec,
@@ -86,9 +86,7 @@ pub struct Series {
     pub wanted: Box<dyn Fn(&Symptom) -> bool>,
     /// Whether each outcome is reported, and each kept run gets its report.
     pub is_verbose: bool,
-    /// The pool for the tests that have [`RunSpec::branching`].
-    pub checkpoints: Checkpoints,
-    pub(crate) setups: Setups,
+    pub setups: Setups,
     pub(crate) host: Arc<dyn Host>,
     interrupt: watch::Receiver<bool>,
     start: Instant,
@@ -112,7 +110,6 @@ impl Series {
             keep,
             wanted,
             is_verbose: true,
-            checkpoints: Checkpoints::new(None),
             setups: Setups::default(),
             host,
             interrupt,
@@ -124,17 +121,7 @@ impl Series {
     /// Returns a silent series with the same host, for tests that a strategy needs before it can go on.
     pub(crate) fn beside(&self) -> io::Result<Series> {
         let series = Series::new(Arc::clone(&self.host), self.interrupt.clone(), Keep::All)?;
-        Ok(Series { is_verbose: false, checkpoints: self.checkpoints.clone(), setups: self.setups.clone(), ..series })
-    }
-
-    /// As [`Series::beside`], for a last test that has to run even after an interruption.
-    pub(crate) fn uninterrupted(&self) -> io::Result<Series> {
-        Ok(Series { interrupt: watch::channel(false).1, ..self.beside()? })
-    }
-
-    /// Lets the budget count from now.
-    pub(crate) fn renew_budget(&mut self) {
-        self.start = Instant::now();
+        Ok(Series { is_verbose: false, setups: self.setups.clone(), ..series })
     }
 
     pub fn is_interrupted(&self) -> bool {
@@ -158,26 +145,17 @@ impl Series {
             {
                 let position = outcomes.len() + running.len();
                 let (stop, is_stopped) = watch::channel(false);
-                let in_trees = CpuMeter::default();
-                let launch = Launch {
-                    variation: strategy.variation(),
-                    checkpoints: Some(self.checkpoints.clone()),
-                    meter: in_trees.clone(),
-                    setups: self.setups.clone(),
-                };
+                let launch = Launch { variation: strategy.variation(), setups: self.setups.clone() };
                 let run = self.host.launch(proposal.test.clone(), proposal.faults.clone(), is_stopped, launch);
                 let signals = Signals {
                     interrupt: self.interrupt.clone(),
                     is_done: is_done.clone(),
                     deadline: strategy.deadline(&proposal),
                     cpu_limit: strategy.cpu_limit(&proposal),
-                    in_trees: in_trees.clone(),
                     stop,
                 };
                 let workers = threads().div_ceil(self.jobs.unwrap_or(1));
-                let run = move || {
-                    (position, proposal, run_apart(run, workers, signals), cpu::claim_ended() + in_trees.used())
-                };
+                let run = move || (position, proposal, run_apart(run, workers, signals), cpu::claim_ended());
                 running.spawn_blocking_on(run, self.runtime.handle());
             }
             let patience = strategy.ask_again_after().unwrap_or(Duration::MAX);
@@ -244,7 +222,6 @@ struct Signals {
     is_done: watch::Receiver<bool>,
     deadline: Option<Instant>,
     cpu_limit: Option<Duration>,
-    in_trees: CpuMeter,
     /// Interrupts the test.
     stop: watch::Sender<bool>,
 }
@@ -256,7 +233,7 @@ impl Signals {
             Ok(_) = self.interrupt.wait_for(|is_set| *is_set) => {}
             _ = self.is_done.wait_for(|is_set| *is_set) => {}
             () = until(self.deadline) => {}
-            Some(()) = OptionFuture::from(self.cpu_limit.map(|limit| cpu::until_used(limit, &self.in_trees))) => {}
+            Some(()) = OptionFuture::from(self.cpu_limit.map(cpu::until_used)) => {}
         }
         self.stop.send_replace(true);
         while self.is_done.changed().await.is_ok() {}

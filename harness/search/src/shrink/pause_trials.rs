@@ -5,7 +5,7 @@ use super::{
     pauses::{Replayer, Shown, without_pauses},
     trials::Trials,
 };
-use crate::{exit::Failure, nemesis::pauses, replays::branching, seed, simulation::Variation, store::read_json};
+use crate::{exit::Failure, nemesis::pauses, seed, simulation::Variation, store::read_json};
 use serde::{Deserialize, Serialize};
 use simulator::Observations;
 use std::time::{Duration, Instant};
@@ -49,7 +49,6 @@ impl PauseTrials<'_> {
         let scenario = without_pauses(scenario);
         let mut proposal = self.trials.proposal(&scenario);
         proposal.test.seed = seed::derive(proposal.test.seed, &format!("control/{}", controls.runs));
-        // The user hears of each control, so it starts cold.
         if let Some(replay) = self.trials.replays.run(proposal, &Variation::None) {
             controls.has_shown = !self.trials.judge(&scenario, replay)?.shown.is_empty();
         }
@@ -63,7 +62,7 @@ impl Replayer for PauseTrials<'_> {
     fn replay(&mut self, change: &str, scenario: &Scenario) -> Result<Option<Shown>, Failure> {
         let start = Instant::now();
         self.control(scenario)?;
-        let proposal = branching(self.trials.proposal(scenario), &Variation::None);
+        let proposal = self.trials.proposal(scenario);
         let Some(replay) = self.trials.replays.run(proposal, &Variation::None) else { return Ok(None) };
         self.last = start.elapsed();
         let trial = self.trials.judge(scenario, replay)?;

@@ -123,11 +123,6 @@ impl Reduction {
         parts.len() <= 1 || parts.iter().all(|part| self.reducer.is_rejected(part))
     }
 
-    /// Returns whether the finding needs a nemesis if this attempt does not show it.
-    pub(crate) fn lacks_one_nemesis(&self, attempt: &Attempt) -> bool {
-        causes(&attempt.round.faults).len() + 1 == causes(&self.best.round.faults).len()
-    }
-
     /// Returns the number of rounds that a test of one run needs, at the lowest rate that fits the replays so far. Only
     /// programs for earlier releases ask for it.
     pub fn rounds_to_save(&self) -> u32 {

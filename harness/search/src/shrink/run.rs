@@ -105,7 +105,6 @@ impl Shrinking {
             bug: self.bug.clone(),
             wanted: self.wanted.clone(),
             shown: Vec::new(),
-            misses: Vec::new(),
             failures: BTreeMap::new(),
             tell_failure,
             tried: Vec::new(),
@@ -120,14 +119,12 @@ impl Shrinking {
     pub fn reduce_pauses(&mut self, folder: &Path, series: Series) -> Result<bool, Failure> {
         fs::create_dir_all(folder.join("trials")).map_err(Failure::trouble)?;
         let mut trials = self.trials(folder, series, |_| {});
-        let reduce = |trials: &mut Trials| {
-            let mut replays = PauseTrials::new(trials, self.budget);
-            replays.controls = Some(Controls::default());
-            let reduced = pauses::reduce(self.whole(), &mut replays)?;
-            replace_json(&folder.join(Controls::FILE), &replays.controls).map_err(Failure::trouble)?;
-            Ok(reduced.filter(|_| !trials.replays.series.is_interrupted()))
-        };
-        let replay = trials.confirmed(reduce, |reduced| &reduced.scenario)?.and_then(|(_, replay)| replay);
+        let mut replays = PauseTrials::new(&mut trials, self.budget);
+        replays.controls = Some(Controls::default());
+        let reduced = pauses::reduce(self.whole(), &mut replays)?;
+        replace_json(&folder.join(Controls::FILE), &replays.controls).map_err(Failure::trouble)?;
+        let reduced = reduced.filter(|_| !trials.replays.series.is_interrupted());
+        let replay = reduced.and_then(|reduced| trials.take_witness(&reduced.scenario));
         let run = replay.map(|replay| replay.keep_as(&folder.join("run"))).transpose().map_err(Failure::trouble)?;
         fs::remove_dir_all(&self.test.out).map_err(Failure::trouble)?;
         Ok(run.is_some())
@@ -142,12 +139,12 @@ impl Shrinking {
         let mut trials = self.trials(folder, series, tell_failure);
         let (spent, count) = self.remove_features(&mut trials)?;
         let budget = self.budget.saturating_sub(spent);
-        let Some((mut shrunk, replay)) =
-            trials.confirmed(|trials| self.reduce(trials, budget), |shrunk| &shrunk.scenario)?
-        else {
+        let Some(mut shrunk) = self.reduce(&mut trials, budget)? else {
+            trials.shown.clear();
             fs::remove_dir_all(folder).map_err(Failure::trouble)?;
             return Ok(Err(trials.failures.into_values().collect()));
         };
+        let replay = trials.take_witness(&shrunk.scenario);
         shrunk.spent += spent;
         shrunk.trials += count;
         // The search takes any trial that does not begin for an interruption.
@@ -187,7 +184,6 @@ impl Shrinking {
         }
         trials.test = self.test.clone();
         trials.tried.clear();
-        trials.misses.clear();
         Ok((spent, reduction.trials() as u32))
     }
 

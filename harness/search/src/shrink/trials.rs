@@ -3,10 +3,9 @@
 use super::{Batch, Scenario, Step, Symptom, Tempo, Trial, TrialRunner};
 use crate::{
     exit::{Exit, Failure},
-    nemesis::PlannedFault,
-    replays::{Confirmation, Replay, Replays, branching},
+    replays::{Replay, Replays},
     series::{Outcome, Proposal},
-    simulation::{Start, Variation},
+    simulation::Variation,
     statistics::Rate,
     test::RunSpec,
     verdict::{Accusation, Evidence},
@@ -22,8 +21,6 @@ pub struct Trials {
     pub wanted: Vec<Symptom>,
     /// For each scenario that may be the result, the last run that showed a symptom.
     pub shown: Vec<(Scenario, Replay)>,
-    /// The runs with checkpoints that showed none, without their folders.
-    pub misses: Vec<Replay>,
     /// The trials that showed no wanted symptom, by their exit code: how many there were, and the reason of the last one.
     pub failures: BTreeMap<u8, (u64, String)>,
     pub tell_failure: fn(&str),
@@ -71,11 +68,11 @@ impl Trials {
         if test.deterministic {
             self.tried.push(scenario.clone());
         }
-        branching(proposal, &Variation::None)
+        proposal
     }
 
     /// Keeps the run if it shows a symptom.
-    pub fn judge(&mut self, scenario: &Scenario, mut replay: Replay) -> Result<Trial, Failure> {
+    pub fn judge(&mut self, scenario: &Scenario, replay: Replay) -> Result<Trial, Failure> {
         let trial = shown(&Evidence::read(&replay.run(), replay.outcome.judged()?), &self.bug, &self.wanted);
         if replay.outcome.is_interrupted() && replay.proposal.test.deterministic {
             // No run can repeat it.
@@ -83,10 +80,6 @@ impl Trials {
         }
         if trial.shown.is_empty() {
             self.note_failure(&replay.outcome);
-            replay.delete_folder();
-            if replay.start() != Start::Cold {
-                self.misses.push(replay);
-            }
         } else {
             self.forget(scenario);
             self.shown.push((scenario.clone(), replay));
@@ -94,49 +87,9 @@ impl Trials {
         Ok(trial)
     }
 
-    /// Runs a reduction, and returns its result with a cold run that shows it. If branches have misled it, it runs again.
-    pub fn confirmed<T>(
-        &mut self,
-        mut reduce: impl FnMut(&mut Trials) -> Result<Option<T>, Failure>,
-        scenario_of: fn(&T) -> &Scenario,
-    ) -> Result<Option<(T, Option<Replay>)>, Failure> {
-        loop {
-            let result = reduce(self)?;
-            let scenario = result.as_ref().map(scenario_of);
-            let mut witness = self.shown.drain(..).find(|(known, _)| Some(known) == scenario).map(|(_, replay)| replay);
-            let mut last = Replays::new(self.replays.series.uninterrupted().map_err(Failure::machine)?);
-            match witness.as_mut().map(|witness| last.confirm(witness)) {
-                Some(Confirmation::Unfinished) => return Ok(None),
-                Some(Confirmation::Differs) => self.begin_again(),
-                _ if self.has_wrong_miss(scenario, &mut last) => self.begin_again(),
-                _ => return Ok(result.map(|result| (result, witness))),
-            }
-        }
-    }
-
-    /// Confirms, for each fault of the result, the last miss without it. If there is no result, it confirms the first miss.
-    fn has_wrong_miss(&mut self, result: Option<&Scenario>, cold: &mut Replays) -> bool {
-        let last_without = |fault: &PlannedFault| {
-            self.misses.iter().rposition(|miss| miss.proposal.faults.iter().all(|it| it.random != fault.random))
-        };
-        let decisive = result.map_or(vec![0], |scenario| scenario.faults.iter().filter_map(last_without).collect());
-        for position in decisive {
-            if let Some(miss) = self.misses.get_mut(position)
-                && !self.replays.series.is_interrupted()
-                && cold.confirm(miss) == Confirmation::Differs
-            {
-                return true;
-            }
-        }
-        false
-    }
-
-    fn begin_again(&mut self) {
-        self.shown.clear();
-        self.misses.clear();
-        self.failures.clear();
-        self.tried.clear();
-        self.replays.series.renew_budget();
+    /// Returns the last run that has shown a symptom with this scenario, and deletes the others.
+    pub fn take_witness(&mut self, scenario: &Scenario) -> Option<Replay> {
+        self.shown.drain(..).find(|(known, _)| known == scenario).map(|(_, replay)| replay)
     }
 }
 

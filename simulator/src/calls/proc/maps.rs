@@ -46,7 +46,7 @@ impl Kernel {
     fn describe_region(&mut self, region: &Region<'_>) -> String {
         let Backing { offset, mut device, mut inode } = region.backing();
         if device != 0 {
-            inode = self.number_to_show(Inode::from_real(device, inode));
+            inode = self.number_to_show(Inode { device, number: inode });
             device = self.inodes.device_to_show(device);
         }
         let Region { addresses, rights, .. } = region;

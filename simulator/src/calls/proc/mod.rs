@@ -69,7 +69,6 @@ impl Kernel {
             (_, [] | ["task" | "net"]) => return Ok(None),
             // The arguments and the environment of the simulator itself are no inputs.
             (Some(SIMULATOR), ["cmdline" | "environ"]) => Some(String::new()),
-            (Some(tid), ["children"]) if parts.contains(&"task") => return Ok(self.list_children(tid).map(Vec::from)),
             (_, [name, ..]) if OF_PROCESS.contains(name) => return Ok(None),
             (Some(tid), ["auxv"]) => {
                 return Ok(self.threads.get(&tid).map(|thread| self.processes[&thread.pid].layout.vector_bytes()));

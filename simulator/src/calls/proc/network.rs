@@ -126,9 +126,6 @@ impl Kernel {
         let device = File::from(OwnedFd::from(UnixDatagram::unbound().ok()?)).metadata().ok()?.dev();
         let (head, lines) = real.split_once('\n')?;
         let mut sockets = Vec::from_iter(lines.lines().filter_map(UnixSocket::parse));
-        for socket in &mut sockets {
-            socket.inode = Inode::from_real(device, socket.inode).number;
-        }
         // The numbers of inodes rise on each CPU, and a simulation stays on one.
         sockets.sort();
         let mut text = format!("{head}\n");

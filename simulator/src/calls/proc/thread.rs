@@ -6,7 +6,7 @@ use crate::{
         Limits,
         machine::{JIFFY, RESIDENT_KIB, shown_groups},
     },
-    kernel::{Kernel, Kind},
+    kernel::{Kernel, Kind, parent_of, real_status},
     linux::{Tid, page_bytes},
 };
 use std::{fs, path::Path};
@@ -62,11 +62,11 @@ impl Kernel {
                     field::RESIDENT_PAGES => resident_pages().to_string(),
                     _ => "0".to_owned(),
                 };
-                Vec::from_iter(self.shown_status(tid)?.into_iter().enumerate().skip(1).map(show)).join(" ") + "\n"
+                Vec::from_iter(real_status(tid)?.into_iter().enumerate().skip(1).map(show)).join(" ") + "\n"
             }
             "status" => status(
                 tid,
-                self.parent_of(tid)?,
+                parent_of(tid)?,
                 state,
                 self.threads.get(&tid).and_then(|thread| thread.credentials),
                 self.usable_processors,

@@ -11,8 +11,6 @@ use nix::libc::{NT_PRFPREG, NT_PRSTATUS, user_regs_struct};
 pub const RESULT_REPLACES_ARGUMENT: bool = true;
 /// Linux uses `x7` to tell the beginning of a call from its end, and restores it when the thread goes on.
 pub const IS_ONE_HIDDEN_AFTER_CALL: bool = true;
-pub const OLD_REQUEST: Option<u32> = None;
-pub const EXTENDED_SET: Option<i32> = None;
 
 pub const VENDOR: Vendor = Vendor::AArch64;
 pub const STACK_POINTER: Register = AArch64::SP;

@@ -47,7 +47,7 @@ pub fn patches_for(file: &File) -> Vec<Patch> {
     rdrand::random_instructions(file).into_iter().map(|offset| Patch { offset, code: vec![HLT] }).collect()
 }
 
-#[derive(Clone, Default)]
+#[derive(Default)]
 pub struct Emulator {
     /// The answers to `cpuid` so far.
     answers: FxHashMap<[u32; 2], Answer>,

@@ -14,8 +14,6 @@ pub const RESULT_REPLACES_ARGUMENT: bool = false;
 pub const IS_ONE_HIDDEN_AFTER_CALL: bool = false;
 /// The request of ptrace(2) that reads the general registers, besides PTRACE_GETREGSET.
 pub const OLD_REQUEST: Option<u32> = Some(PTRACE_GETREGS);
-/// The set that has all registers besides the general ones, NT_X86_XSTATE. Checkpoints need it.
-pub const EXTENDED_SET: Option<i32> = Some(0x202);
 
 /// The dialect of call frame information, and the numbers of the registers there.
 pub const VENDOR: Vendor = Vendor::Default;

@@ -107,7 +107,7 @@ impl Kernel {
         if !self.traces_content() {
             return;
         }
-        let mut file = &*self.file(id).duplicate;
+        let mut file = &self.file(id).duplicate;
         let (Ok(offset), Ok(status)) = (offset.map_or_else(|| file.stream_position(), Ok), file.metadata()) else {
             return;
         };

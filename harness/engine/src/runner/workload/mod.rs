@@ -95,8 +95,7 @@ impl TestRun<'_> {
         let (clock, planned) = (clients.clock, self.test.time_limit_ms * 1_000_000);
         let limit = if self.test.pacing == Some(Pacing::Open) || self.test.is_cued() { UNLIMITED_NS } else { planned };
         let unreadable = |error| RunError::Io { path: Cue::FILE.into(), error };
-        // The first checkpoint is saved at this call, so it comes before any client starts. The times of later checkpoints
-        // count from its epoch, so runs without cues make it, too.
+        // The simulator counts the calls before this one as the start, so runs without cues make it, too.
         let counter = self.test.deterministic.then(|| simulator::guest::open_cues(clock.epoch()));
         let counter = counter.transpose().map_err(unreadable)?;
         let mut generator = self.workload.generator(self.test);

@@ -16,16 +16,14 @@ const REAL_RUNS: usize = 2;
 enum Step {
     /// Most bugs need their faults, so one simulation usually decides.
     First,
-    /// The same from a cold start, because a checkpoint may be the cause of a failure.
-    Cold,
     Further,
     Real,
 }
 
 pub(super) struct Inquiry {
     suspects: Vec<Accusation>,
-    /// The test from a cold start, and its real form.
-    cold: RunSpec,
+    /// The test, and its real form.
+    test: RunSpec,
     real: RunSpec,
     step: Step,
     waiting: VecDeque<RunSpec>,
@@ -43,12 +41,17 @@ pub(super) fn calm_simulations(test: &RunSpec, numbers: Range<u64>) -> impl Iter
 }
 
 impl Inquiry {
-    /// `test` may go on from a checkpoint.
     pub fn new(suspects: Vec<Accusation>, test: &RunSpec, real: RunSpec) -> Inquiry {
-        let mut cold = test.clone();
-        cold.branching = None;
         let waiting = calm_simulations(test, 0..1).collect();
-        Inquiry { suspects, cold, real, step: Step::First, waiting, running: Vec::new(), runs: Vec::new() }
+        Inquiry {
+            suspects,
+            test: test.clone(),
+            real,
+            step: Step::First,
+            waiting,
+            running: Vec::new(),
+            runs: Vec::new(),
+        }
     }
 
     /// Returns a run that can begin now. Its folder gets this number.
@@ -75,20 +78,15 @@ impl Inquiry {
         }
         let has_suspect = self.suspects.iter().any(|bug| self.is_in_all_simulations(bug));
         match self.step {
-            Step::First if self.runs.iter().any(Run::is_failed_branch) => {
-                self.runs.clear();
-                self.waiting.extend(calm_simulations(&self.cold, 0..1));
-                self.step = Step::Cold;
-            }
-            Step::First | Step::Cold if has_suspect => {
-                self.waiting.extend(calm_simulations(&self.cold, 1..SIMULATIONS));
+            Step::First if has_suspect => {
+                self.waiting.extend(calm_simulations(&self.test, 1..SIMULATIONS));
                 self.step = Step::Further;
             }
             Step::Further if has_suspect => {
                 self.waiting.extend(vec![self.real.clone(); REAL_RUNS]);
                 self.step = Step::Real;
             }
-            Step::First | Step::Cold | Step::Further | Step::Real => {}
+            Step::First | Step::Further | Step::Real => {}
         }
     }
 

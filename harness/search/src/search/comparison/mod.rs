@@ -5,18 +5,17 @@
 
 mod inquiry;
 
-use super::{Search, branches::start_of, cost::Cost, ending::evidence_of, first_trials, task::Task};
+use super::{Search, cost::Cost, ending::evidence_of, first_trials, task::Task};
 use crate::{
     exit::{Exit, Failure},
     history,
     series::{Outcome, Proposal, Series},
-    simulation::Start,
     store::{RunDir, replace_json},
     test::{Equipment, NetworkKind, RunSpec, SetupUse, Test},
     verdict::{Accusation, Evidence, Identity, Trouble, has_outcome},
 };
 use inquiry::{Inquiry, calm_simulations};
-use std::{fs, time::Duration};
+use std::fs;
 
 /// A system that prints ever new lines must not spend the search on comparisons.
 const COMPARISONS_MAX: u32 = 20;
@@ -55,12 +54,10 @@ impl Comparison {
             network: self.network,
             ..base
         });
-        // A shared start has clocks for the faults of other trials, and the machine may be unable to change real ones.
+        // The test has no faults, and the machine may be unable to change real clocks.
         real.equipment.remove(&Equipment::Clocks);
-        real.branch_seed = None;
         real.setups = SetupUse::Own;
         real.has_one_cpu = false;
-        real.branching = None;
         real
     }
 
@@ -92,13 +89,6 @@ impl Run {
     fn new(proposal: &Proposal, outcome: &Outcome) -> Run {
         let evidence = evidence_of(outcome, outcome.folder.as_ref().unwrap_or(&proposal.test.out));
         Run { proposal: proposal.clone(), outcome: outcome.clone(), evidence }
-    }
-
-    fn is_failed_branch(&self) -> bool {
-        let has_failed = self.outcome.exit == Exit::Trouble
-            || !self.evidence.accusations.is_empty()
-            || !self.evidence.troubles.is_empty();
-        has_failed && start_of(&self.proposal.test, &self.outcome) != Start::Cold
     }
 
     fn shows(&self, bug: &Accusation) -> bool {
@@ -185,8 +175,6 @@ impl Search<'_> {
     /// Returns the comparison that the new bugs of a deterministic test need.
     fn inquiry_into(&mut self, test: &RunSpec, evidence: &Evidence, needs_fault: bool) -> Option<Inquiry> {
         let is_ended = self.is_ended();
-        let mut branch = test.clone();
-        self.reuse_start(&mut branch, Duration::ZERO);
         let comparison = self.comparison.as_mut()?;
         // Operations and messages prove a violation in whatever world they are recorded.
         let suspects = evidence.standing().into_iter().filter(|it| it.is_of_program() || it.is_limit());
@@ -198,7 +186,7 @@ impl Search<'_> {
         if is_ended || suspects.is_empty() || comparison.count >= COMPARISONS_MAX {
             return None;
         }
-        Some(Inquiry::new(suspects, &branch, comparison.real(test)))
+        Some(Inquiry::new(suspects, test, comparison.real(test)))
     }
 
     /// Makes a comparison that cannot wait for the jobs, such as one of the first simulations.
@@ -251,7 +239,6 @@ impl Search<'_> {
             if outcome.exit == Exit::Violation {
                 self.state.count_start(&proposal.test);
                 let task = Task::Measure { is_bearable: false };
-                self.count_branching(&task, &proposal.test, &outcome);
                 self.end_trial(task, &proposal, &outcome, Cost::default())?;
             }
             let _absent = fs::remove_dir_all(&proposal.test.out);

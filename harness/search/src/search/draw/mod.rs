@@ -85,7 +85,6 @@ pub(super) struct Draw<'a> {
     pub kinds: Vec<&'static FaultKind>,
     pub costs: Costs,
     pub effort: Effort,
-    pub shares_starts: bool,
     /// Whether the sources with faults go first, whatever their debts are.
     pub are_faults_due: bool,
     /// The rest of the budget.
@@ -108,7 +107,6 @@ impl<'a> Draw<'a> {
             kinds: if kinds.is_empty() { space.kinds.clone() } else { kinds },
             costs: Costs::default(),
             effort: Effort::FULL,
-            shares_starts: false,
             are_faults_due: false,
             left: Duration::from_secs(u32::MAX.into()),
         }

@@ -10,7 +10,6 @@ use crate::{
         Settings, Trial,
         corpus::Corpus,
         draw::{Draw, PLAIN_RATE, Place, STATEFUL_WORKLOADS, pattern::Step},
-        starts::Needs,
     },
 };
 use rand::{RngExt, seq::SliceRandom};
@@ -66,9 +65,5 @@ impl Source for Absences {
             now += length + unit + TIMER / 2;
         }
         Ok(Some(timeline.finish(now)))
-    }
-
-    fn needs(&self) -> Needs {
-        Needs::Workload
     }
 }

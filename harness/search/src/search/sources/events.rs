@@ -47,7 +47,7 @@ impl Source for Events {
         }
         let recovery = 2 * state.profile.as_ref().map_or(test.fail_over(), |profile| profile.fail_over.0);
         let seen = Seen { plan: faults, faults: ended.faults(), recovery };
-        let rng = &mut seed::rng(ended.trial.seed(), "events");
+        let rng = &mut seed::rng(ended.trial.test.seed, "events");
         for sighting in ended.events.iter().filter(|sighting| ended.is_new(sighting.time)) {
             let is_listed = moments.add_sighting(sighting, &seen, ended.now_s);
             // A branch lacks the end of its trial, and the pauses in which that has saved crash states.
@@ -71,7 +71,7 @@ impl Events {
             importance(event) / ((1 + tries) as f64 * ((2 + seen) as f64).ln())
         };
         let name = Vec::from_iter(corpus.events.iter()).choose_weighted(&mut draw.rng, weight).ok()?.0.clone();
-        let hit = corpus.take(|it| &mut it.events, &name, |_| true, draw)?;
+        let hit = corpus.events.take(&name, |_| true, &mut draw.rng)?;
         let tries = self.tries.entry(hit.detail.event.clone()).or_default();
         // Crash points have the kills and the power failures, with which the turns begin.
         let turn = if has_points { draw.rng.random::<u16>().into() } else { *tries + draw.state.slice_index() };

@@ -20,7 +20,7 @@ mod scenarios;
 
 pub(super) use crash_points::{AFTERWARDS, MARGIN, Order};
 
-use super::{Space, State, Trial, checked::Checked, corpus::Corpus, draw::Draw, starts::Needs};
+use super::{Space, State, Trial, checked::Checked, corpus::Corpus, draw::Draw};
 use crate::{history::Fault, nemesis::Sighting, points::Recording, series::Outcome};
 use serde::{Serialize, de::DeserializeOwned};
 use serde_json::Value;
@@ -77,11 +77,6 @@ pub(super) trait Source: Save {
 
     fn has_faults(&self) -> bool {
         true
-    }
-
-    /// Returns the settings that its trials keep if they share the start of another one.
-    fn needs(&self) -> Needs {
-        Needs::Load
     }
 }
 

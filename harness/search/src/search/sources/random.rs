@@ -1,7 +1,7 @@
 //! Trials in which a few nemeses inject their faults independently, as in `test`. They assume nothing about the system.
 
 use super::Source;
-use crate::search::{Trial, corpus::Corpus, draw::Draw, starts::Needs};
+use crate::search::{Trial, corpus::Corpus, draw::Draw};
 use serde::{Deserialize, Serialize};
 
 #[derive(Default, Serialize, Deserialize)]
@@ -15,9 +15,5 @@ impl Source for Random {
         }
         let settings = draw.settings(None);
         draw.independent(settings).map(Some)
-    }
-
-    fn needs(&self) -> Needs {
-        Needs::Cluster
     }
 }

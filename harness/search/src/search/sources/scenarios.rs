@@ -12,7 +12,6 @@ use crate::{
             pattern::{Step, is_possible},
             patterns::{SCENARIOS, Scenario},
         },
-        starts::Needs,
     },
 };
 use serde::{Deserialize, Serialize};
@@ -62,10 +61,6 @@ impl Source for Scenarios {
 
     fn has_untried(&self) -> bool {
         self.turn < SCENARIOS.len()
-    }
-
-    fn needs(&self) -> Needs {
-        Needs::Workload
     }
 }
 

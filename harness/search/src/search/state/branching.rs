@@ -1,16 +1,12 @@
-//! The use of checkpoints in a search, and the results of comparing its branches with cold runs.
+//! What earlier versions stored about their *branches*: trials that began at a checkpoint of a running simulation. A
+//! checkpoint could miss some state, so the failure of a branch counted only after a *cold* run from the beginning.
 
-use super::{Coverage, State, Undecided};
 use crate::words::plural;
 use serde::{Deserialize, Serialize};
 use std::{
     collections::BTreeMap,
-    mem,
     path::{Path, PathBuf},
 };
-
-/// Reasons may name processes and files, so only so many different ones are listed.
-const REASONS_MAX: usize = 12;
 
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
@@ -87,16 +83,15 @@ impl Suspect {
 }
 
 impl BranchAccount {
-    pub(in crate::search) fn add_cold(&mut self, reason: &str, trials: u64) {
-        let has_room = self.cold_because.len() < REASONS_MAX || self.cold_because.contains_key(reason);
-        *self.cold_because.entry(if has_room { reason } else { "other reasons" }.to_owned()).or_default() += trials;
+    pub(in crate::search) fn waiting_suspects(&self) -> Vec<Suspect> {
+        self.suspects.iter().filter(|suspect| !suspect.is_replayed).cloned().collect()
     }
 
     pub(super) fn merge(&mut self, other: BranchAccount) {
         self.branched += other.branched;
         self.branched_later += other.branched_later;
         for (reason, trials) in other.cold_because {
-            self.add_cold(&reason, trials);
+            *self.cold_because.entry(reason).or_default() += trials;
         }
         self.refusal = self.refusal.take().or(other.refusal);
         self.inherited_faults += other.inherited_faults;
@@ -109,12 +104,12 @@ impl BranchAccount {
     }
 
     /// Returns whether branches still count as tested although checkpoints may be wrong.
-    pub(in crate::search) fn has_doubtful_branches(&self) -> bool {
+    fn has_doubtful_branches(&self) -> bool {
         self.trusted > 0 && self.difference.as_ref().is_some_and(|it| it.cause != Cause::System)
     }
 
     /// Returns whether branches count as tested although none was compared with a cold run.
-    pub(in crate::search) fn is_unchecked(&self) -> bool {
+    fn is_unchecked(&self) -> bool {
         self.trusted > 0 && self.confirmed == 0 && self.difference.is_none()
     }
 
@@ -132,7 +127,7 @@ impl BranchAccount {
         self.difference_remark().or(unchecked).into_iter().chain(self.suspects.iter().map(Suspect::remark))
     }
 
-    pub(in crate::search) fn difference_remark(&self) -> Option<String> {
+    fn difference_remark(&self) -> Option<String> {
         let reason = match self.difference.as_ref()?.cause {
             Cause::Unknown => "a branch differed from its cold replay",
             Cause::Checkpoint => "a branch differed from two equal cold replays, which is a limit of Whitewater",
@@ -144,27 +139,5 @@ impl BranchAccount {
             remark += &format!("; {branches} not count as tested, and the counts of faults and coverage began anew");
         }
         Some(remark)
-    }
-}
-
-impl State {
-    /// Makes the clean branches undecided. The tables do not say which trial has tried what, so all of them begin anew.
-    pub(in crate::search) fn discard_branches(&mut self) {
-        let trusted = mem::take(&mut self.branching.trusted).min(self.account.clean);
-        self.branching.discarded += trusted;
-        self.branching.inherited_faults = 0;
-        self.account.clean -= trusted;
-        self.account.passed = 0;
-        if trusted > 0 {
-            self.account.add(
-                Undecided::Nothing,
-                trusted,
-                "it used a checkpoint, and a branch differed from its cold replay",
-            );
-        }
-        self.coverage = Coverage::default();
-        self.variants.clear();
-        self.judged_by.clear();
-        self.started_commands.clear();
     }
 }

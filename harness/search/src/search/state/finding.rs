@@ -36,7 +36,7 @@ pub struct Finding {
     pub source: Option<String>,
     /// How often its faults showed it again; `None` before the first replay.
     pub replays: Option<Rate>,
-    /// Whether the run of the first case is the cold replay of a branch with the same fingerprint.
+    /// Set only by earlier versions: the run of the first case repeats a trial that began at a checkpoint.
     #[doc(hidden)]
     #[serde(default)]
     pub repeats_branch: bool,

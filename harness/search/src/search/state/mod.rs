@@ -19,7 +19,7 @@ mod warnings;
 
 pub use account::{Account, Group, Undecided};
 pub(super) use account::{End, Shown};
-pub(super) use branching::{Cause, Difference, Suspect};
+pub(super) use branching::Suspect;
 pub(super) use checkpoint::Checkpoint;
 pub use coverage::{Coverage, Tally};
 pub use finding::{Case, Finding, SavedTest};
@@ -265,11 +265,6 @@ impl State {
         let explains = |it: &Finding| it.first().explains(observed) && it.can_show_as(observed, features);
         let known = first(&|it| explains(it) && it.position(observed).is_some());
         known.or_else(|| first(&explains)).or_else(|| first(&is_open))
-    }
-
-    /// Returns whether a violation would be a new finding, or a new symptom of one.
-    pub(super) fn is_new(&self, observed: &Observed, features: &[String]) -> bool {
-        self.position_of(observed, features).is_none_or(|position| self.findings[position].position(observed).is_none())
     }
 
     /// Adds a violation to its finding. Returns the number of that finding, and the position of the case if it is new.

@@ -155,6 +155,9 @@ impl Made {
                 Violation { property: property.to_owned(), summary, explanation, time: None, witness: Witness::None };
             results.checkers.entry(checker.to_owned()).or_insert_with(invalid).violations.push(violation);
         }
+        if !self.violations.is_empty() {
+            results.exit_code = Exit::Violation.code();
+        }
         results
     }
 

@@ -1,11 +1,17 @@
 //! Searches that other versions have stored. The texts in these tests are stored data, and must not change.
 
-use super::made_up::{Made, Stored};
+use super::{
+    LOST,
+    made_up::{Made, Stored, User, one_job, variants, with},
+    whole::Cluster,
+};
 use crate::{
-    search::state::FILE,
+    search::{Accepted, Limits, Search, state::FILE},
     store::{read_json, replace_json},
+    test::{RunSpec, Test},
 };
 use serde_json::{Value, json};
+use std::time::Duration;
 
 /// Returns the merge of a clean search whose file was changed.
 fn merged_after(change: impl FnOnce(&mut Value)) -> Stored {
@@ -80,5 +86,27 @@ fn a_merge_lists_a_warning_once_if_it_was_stored_in_other_words_or_only_in_words
     for other in [reworded, in_words] {
         let state = Stored::merged(&[&other, &usual]).state();
         assert_eq!((state.printed, state.unused.len()), (other.state().printed, 1));
+    }
+}
+
+#[test]
+fn the_failure_of_a_branch_keeps_a_search_from_being_valid_until_a_resume_has_repeated_it() {
+    const SEED: u64 = 777;
+    let system = |test: &RunSpec| if test.seed == SEED { with(&[LOST]) } else { Made::default() };
+    for (seed, exit, suspects_left) in [(SEED, 1, 0), (SEED + 1, 4, 1)] {
+        let stored = Stored::of("", &[Made::default()]);
+        let suspect = json!({"id": 5, "summary": "7 is lost", "number": 3, "is_bearable": true, "is_replayed": false});
+        stored.change(|file| file["branching"] = json!({"branched": 1, "suspects": [suspect]}));
+        let test = RunSpec::new(Test { seed, out: stored.path().join("branches/5"), ..Test::example() });
+        with(&[LOST]).run(&test, &[]);
+
+        let merged = Stored::merged(&[&stored]);
+        assert_eq!(merged.ends().0, 4);
+        let (variants, user) = (variants(&["kill"]).0, User(|| false));
+        let limits = Limits { trials: Some(6), ..one_job(Duration::from_secs(3600)) };
+        let state = (merged.state(), merged.path().to_owned());
+        let mut search = Search::new(&variants, Accepted::default(), state, limits, &user).unwrap();
+        search.run(&mut Cluster::new(system).series()).unwrap();
+        assert_eq!((merged.ends().0, merged.state().branching.suspects.len()), (exit, suspects_left));
     }
 }

@@ -5,7 +5,7 @@ use crate::{
     exit::Failure,
     nemesis::{PlannedFault, Round},
     search::{
-        Accepted, Attempt, Case, Finding, Observed, Reduction, Search,
+        Accepted, Attempt, Case, Observed, Reduction, Search,
         triage::{
             draft::Draft,
             saved::{self, trial},
@@ -100,7 +100,7 @@ impl Search<'_> {
         let folder = self.folder_of(number, position);
         saved::keep_run(run, &folder)?;
         if position == 0 {
-            self.state.finding(number).repeats_branch = self.branches.confirmed_run.as_deref() == Some(run);
+            self.state.finding(number).repeats_branch = false;
         }
         let Observed { symptom, summary, identity, .. } = &self.state.finding(number).cases[position].observed;
         let subject = Subject { checker: symptom.checker.clone(), summary: summary.clone() };
@@ -152,7 +152,6 @@ impl Search<'_> {
 
     /// Returns the next trial of a finding, if one fits into the rest of the share.
     pub(in crate::search) fn next_attempt(&mut self) -> Option<(u32, Attempt, Proposal)> {
-        self.finish_replayed();
         let left = self.share_left();
         let open = self.state.findings.iter().filter(|finding| !finding.is_accepted);
         let attempts = open.filter_map(|finding| {
@@ -160,12 +159,6 @@ impl Search<'_> {
             // The replays need their time after the last candidate.
             let has_time = |it: &Attempt| self.cost(&trial(test, &it.round, it.rounds)).mul_f64(LAST_TRIALS) <= left;
             let attempt = reduction.next(false)?;
-            if self.is_replayed(finding) {
-                // The candidate may be a branch, and then needs a cold replay only if it shows the finding.
-                let trial = trial(test, &attempt.round, attempt.rounds);
-                let branch = self.checkpoint.costs.of(&trial.test, &trial.faults, Some(0)).wall;
-                return (branch + self.cost(&trial) <= left).then_some((finding.number, attempt, trial));
-            }
             let attempt = if has_time(&attempt) { attempt } else { reduction.next(true)? };
             let mut trial = trial(test, &attempt.round, attempt.rounds);
             // With the same seed, a simulation stays the same up to the first fault that it lacks.
@@ -174,39 +167,10 @@ impl Search<'_> {
             }
             (self.cost(&trial) <= left).then_some((finding.number, attempt, trial))
         });
-        let (number, attempt, mut trial) =
+        let (number, attempt, trial) =
             attempts.min_by_key(|(number, ..)| self.triage.shrinking[number].reduction.begun())?;
-        let reduction = &mut self.triage.shrinking.get_mut(&number)?.reduction;
-        reduction.begin(&attempt);
-        // A clean branch is not replayed, so it must not decide on the signature.
-        if !reduction.lacks_one_nemesis(&attempt) {
-            // About every other candidate shows the finding, and then runs a second time.
-            let as_branch = self.checkpoint.costs.of(&trial.test, &trial.faults, Some(0)).cpu;
-            self.reuse_start(&mut trial.test, as_branch);
-        }
+        self.triage.shrinking.get_mut(&number)?.reduction.begin(&attempt);
         Some((number, attempt, trial))
-    }
-
-    /// Ends the shrinking of the findings that lack only a replay which they have had already.
-    fn finish_replayed(&mut self) {
-        let replayed = self.state.findings.iter().filter(|finding| self.is_replayed(finding));
-        for number in Vec::from_iter(replayed.map(|finding| finding.number)) {
-            if let Some(Shrinking { reduction, .. }) = self.triage.shrinking.get_mut(&number)
-                && let Some(replay) = reduction.next(false).filter(|attempt| attempt.is_replay)
-            {
-                reduction.begin(&replay);
-                reduction.end(replay, true);
-                let finding = self.state.finding(number);
-                finding.replays = Some(reduction.replays);
-                finding.is_shrunk = reduction.is_shrunk();
-            }
-        }
-    }
-
-    /// Returns whether the cold replay of a branch stands for the last replay of a finding. With a number of trials, the
-    /// sequence must not depend on whether checkpoints work.
-    fn is_replayed(&self, finding: &Finding) -> bool {
-        finding.repeats_branch && !self.budget.counts_trials()
     }
 
     /// Notes the violations in a trial of a finding.

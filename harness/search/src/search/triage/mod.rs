@@ -23,6 +23,7 @@ pub(super) mod rehearsal;
 #[allow(clippy::disallowed_methods)]
 pub(super) mod saved;
 mod signature;
+mod suspects;
 
 pub use accepted::Accepted;
 pub(super) use accepted::UnusedEntry;
@@ -51,6 +52,8 @@ use std::{collections::BTreeMap, time::Duration};
 /// The work that triage has begun.
 #[derive(Default)]
 pub(super) struct Triage {
+    /// Those that still need their replay.
+    pub suspects: Vec<super::state::Suspect>,
     /// The findings by their numbers.
     pub shrinking: BTreeMap<u32, Shrinking>,
     pub drafts: draft::Drafts,
@@ -107,7 +110,7 @@ impl Search<'_> {
     /// Returns the longest time that a further trial for a finding may take.
     pub(super) fn share_left(&self) -> Duration {
         let of_all_jobs = self.budget.left_for_triage(self.triage_share()).mul_f64(self.used_jobs());
-        let running = self.running.values().filter(|trial| trial.is_triage());
+        let running = self.running.values().filter(|trial| trial.task.is_refining());
         let reserved = running.map(|trial| trial.expected.max(trial.start.elapsed())).sum();
         of_all_jobs.saturating_sub(reserved).min(self.budget.left())
     }
@@ -115,7 +118,7 @@ impl Search<'_> {
     /// Counts the time of a trial against the share. Before the first finding, replays decide the verdict, and are free.
     pub(super) fn spend_share(&mut self, trial: &Running, took: Duration) {
         self.budget.triage += match trial.task {
-            _ if !trial.is_triage() || !self.state.has_open_finding() => Duration::ZERO,
+            _ if !trial.task.is_refining() || !self.state.has_open_finding() => Duration::ZERO,
             Task::Replay { is_alone: true, .. } => took,
             _ => took.div_f64(self.used_jobs()),
         };

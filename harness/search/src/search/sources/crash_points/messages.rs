@@ -70,7 +70,7 @@ impl Source for Messages {
                 }
             }
         }
-        let rng = &mut seed::rng(ended.trial.seed(), "messages");
+        let rng = &mut seed::rng(ended.trial.test.seed, "messages");
         let mut is_complete = true;
         let has_way =
             |kind| WAYS.iter().any(|way| kind_of(&space.kinds, *way, 0).is_some() && allows(space, kind, *way));
@@ -106,7 +106,7 @@ impl Messages {
         if next.turn == 0 {
             self.repeating.remove(&way);
         }
-        let hit = corpus.take(|it| &mut it.messages, &next.name, |_| true, draw)?;
+        let hit = corpus.messages.take(&next.name, |_| true, &mut draw.rng)?;
         let mut timeline = draw.timeline(corpus.prefix(&hit)?);
         let commands = timeline.trial.test.commands.as_ref();
         let runs_once = commands.is_some_and(|all| !all.of(&[CommandKind::Singleton]).is_empty());

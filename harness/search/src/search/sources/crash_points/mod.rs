@@ -15,7 +15,7 @@ use super::{Ended, Source, crash_states};
 use crate::{
     history::Effect,
     nemesis::{Exemptions, is_turn_of_short_write},
-    points::{Passing, Point},
+    points::Point,
     search::{
         State, Trial,
         corpus::{Corpus, Hit},
@@ -102,7 +102,7 @@ impl Source for CrashPoints {
         }
         let passings =
             if space.is_about_start(test) { first_start::passings(ended) } else { recording.passings.clone() };
-        let rng = &mut seed::rng(ended.trial.seed(), "points");
+        let rng = &mut seed::rng(ended.trial.test.seed, "points");
         let mut is_complete = !recording.lacks_passings;
         let exemptions = Exemptions::of(&*space.system, test);
         let at_calls = || space.kinds.iter().filter(|kind| kind.traits.at_call.is_some());
@@ -133,12 +133,7 @@ impl CrashPoints {
         let Next { name, point, way, turn, .. } = next;
         self.is_repeating = turn > 0;
         let must_be_short = way == Way::Error && is_turn_of_short_write(point.file()?.call, turn);
-        let hit = corpus.take(
-            |it| &mut it.points,
-            &name,
-            |passing: &Passing| passing.can_be_short || !must_be_short,
-            draw,
-        )?;
+        let hit = corpus.points.take(&name, |passing| passing.can_be_short || !must_be_short, &mut draw.rng)?;
         let prefix = corpus.prefix(&hit)?;
         let aimed = Aimed { kind: kind_of(&draw.kinds, way, turn)?, way, turn, prefix, passing: hit.detail };
         let is_repair_excluded = aimed.crash_after(&aimed.passing.counted(), &draw.kinds).is_some();

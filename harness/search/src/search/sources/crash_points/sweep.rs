@@ -39,7 +39,7 @@ impl Sweeps {
     pub fn propose(&mut self, draw: &mut Draw<'_>, corpus: &mut Corpus) -> Option<Trial> {
         let mut due = self.due(draw, corpus);
         self.has_untried = due.first().is_some_and(|next| next.turn == 0);
-        let hit = corpus.take(|it| &mut it.points, &due.first()?.name, |_| true, draw)?;
+        let hit = corpus.points.take(&due.first()?.name, |_| true, &mut draw.rng)?;
         let reached = Duration::from_millis(hit.time_ns / 1_000_000) + 2 * draw.profile.fail_over.0;
         let end = reached.clamp(draw.last_start(), draw.last_start() * LENGTH_FACTOR);
         let earlier = corpus.trial(hit.trial)?.clone();
