@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any
 
 import pgbench
+import porcupine
 from bugs import findings_of, read_json
 from packages import Package
 
@@ -43,10 +44,12 @@ def of_test(run: Path) -> Entry:
 
 def measure(program: Path, entry: Entry, seed: int, folder: Path, cache: Path) -> Entry:
     words = [re.sub(r"\{(.*)\}", lambda it: str(installed(it[1], cache)), word) for word in entry["run"].split()]
-    if words[0] != "bench":
-        words += ["--seed", str(seed), "--out", str(folder)]
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir(parents=True)
+    if "porcupine" in entry:
+        return porcupine.compare([str(program), *words], entry["files"], entry["exit_code"], entry["porcupine"], cache)
+    if words[0] != "bench":
+        words += ["--seed", str(seed), "--out", str(folder)]
 
     start = pgbench.machine_cpu_s()
     with (folder / "output.txt").open("w") as output:

@@ -156,7 +156,7 @@ impl Made {
             results.checkers.entry(checker.to_owned()).or_insert_with(invalid).violations.push(violation);
         }
         if !self.violations.is_empty() {
-            results.exit_code = Exit::Violation.code();
+            results.exit_code = Exit::Violation.into();
         }
         results
     }
