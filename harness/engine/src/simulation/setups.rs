@@ -36,8 +36,17 @@ const POLL: Duration = Duration::from_millis(10);
 pub struct Setups {
     /// The folder of a search. Other series have too few real runs to gain time.
     search_folder: Option<PathBuf>,
-    simulated: Arc<Mutex<BTreeMap<String, Arc<OnceLock<Option<Kept>>>>>>,
-    real: Arc<tokio::sync::Mutex<BTreeMap<String, (Instant, Option<Kept>)>>>,
+    /// By the inputs of the run that makes the data.
+    simulated: Arc<Mutex<BTreeMap<String, Slot>>>,
+    real: Arc<tokio::sync::Mutex<BTreeMap<String, RealData>>>,
+}
+
+/// The first run that needs the data makes it, and others wait for that.
+type Slot = Arc<OnceLock<Option<Kept>>>;
+
+struct RealData {
+    made: Instant,
+    kept: Option<Kept>,
 }
 
 /// A folder with an entry for each node whose setup is kept.
@@ -78,11 +87,12 @@ impl Setups {
         }
         let key = serde_json::to_string(&Job::new(&saving, &[])).ok()?;
         let mut real = self.real.lock().await;
-        if real.get(&key).is_none_or(|(made, _)| made.elapsed() > REAL_AGE_MAX) {
+        if real.get(&key).is_none_or(|data| data.made.elapsed() > REAL_AGE_MAX) {
             let made = Instant::now();
-            real.insert(key.clone(), (made, self.run_really(saving, system, &simulated).await.ok()));
+            let kept = Box::pin(self.run_really(saving, system, &simulated)).await.ok();
+            real.insert(key.clone(), RealData { made, kept });
         }
-        let kept = real[&key].1.clone()?;
+        let kept = real[&key].kept.clone()?;
         test.kept_setups = Some(kept.path().to_owned());
         Some(kept)
     }

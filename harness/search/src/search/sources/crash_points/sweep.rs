@@ -25,6 +25,9 @@ const CRASHES_MAX: usize = 32;
 const UNLIKELY_MAX: usize = 96;
 /// The factor by which a sweep may be longer than a usual trial, to get to a late point.
 const LENGTH_FACTOR: u32 = 3;
+/// No crash comes in the first of so many parts of a failover. The crashes at the points of an election can keep a cluster from
+/// serving for the whole trial, which has no verdict unless clients have succeeded before.
+const CALM_PARTS: u32 = 4;
 
 #[derive(Default, Serialize, Deserialize)]
 pub(in crate::search) struct Sweeps {
@@ -120,8 +123,9 @@ impl Timeline {
         // The first occurrence of a point often prepares what the later ones use.
         fault.await_point(next.point.file()?, 1 + next.turn);
         // The crashes at frequent points are spread out, so that the nodes have data to lose.
-        let from = Duration::from_millis(self.rng.random_range(0..=time_ns / 2_000_000));
-        fault.when = Vec::from_iter((!from.is_zero()).then_some(Wait::Time(from)));
+        let from_ms = self.rng.random_range(0..=time_ns / 2_000_000);
+        let first_ms = (self.fail_over / CALM_PARTS).as_millis() as u64;
+        fault.when = vec![Wait::Time(Duration::from_millis(from_ms.max(first_ms)))];
         let (random, length) = (fault.random, self.instant());
         self.add(fault, Duration::ZERO, length);
         Some(random)
