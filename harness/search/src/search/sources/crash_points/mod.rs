@@ -57,11 +57,13 @@ impl Source for CrashPoints {
         }
         let mut ways = Vec::from([Way::Kill, Way::Power, Way::Error]);
         ways.retain(|way| kind_of(&draw.kinds, *way, 0).is_some());
-        // Only a run of its own shows what a driver does long after a crash.
-        if crash_states::covers_crashes(space, draw.state)
-            && ways.contains(&Way::Error)
-            && (!self.is_repeating || draw.rng.often())
-        {
+        // Crash states and sweeps have cheaper crashes, but no errors. Only a run of its own shows what a driver does long after
+        // a crash, or hits a point that sweeps miss.
+        let has_cheaper_crashes = match crash_states::covers_crashes(space, draw.state) {
+            true => !self.is_repeating || draw.rng.often(),
+            false => corpus.point_order.has_sweeps() && draw.rng.often(),
+        };
+        if has_cheaper_crashes && ways.contains(&Way::Error) {
             ways = vec![Way::Error];
         }
         let next = corpus.point_order.next(

@@ -167,6 +167,10 @@ impl Order {
         ranked.into_iter().map(|(_, next)| next).collect()
     }
 
+    pub fn has_sweeps(&self) -> bool {
+        self.0.values().any(|target| target.sweeps > 0)
+    }
+
     pub fn begin_sweep(&mut self, next: &Next) {
         self.0.entry(next.name.clone()).and_modify(|target| target.sweeps += 1);
     }
