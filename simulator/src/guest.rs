@@ -68,7 +68,7 @@ pub(crate) enum Request {
     Catch { trap: RawFd },
     EndTrap { trap: RawFd },
     RepeatIds { host: Ipv4Addr },
-    WatchEffects { host: Ipv4Addr, own_folders: Vec<PathBuf> },
+    WatchEffects { host: Ipv4Addr, own_folders: Vec<PathBuf>, shift: u8 },
     Effects { host: Ipv4Addr },
 }
 
@@ -188,10 +188,11 @@ pub struct Effects {
     pub has_temporary_files: bool,
 }
 
-/// Begins to note the [`effects`] of a host's programs.
+/// Begins to note the [`effects`] of a host's programs. They see inode numbers that are greater by `shift`, and times of
+/// change that are earlier by so many seconds.
 #[doc(hidden)]
-pub fn watch_effects(host: Ipv4Addr, own_folders: Vec<PathBuf>) -> io::Result<()> {
-    Request::WatchEffects { host, own_folders }.send().map(drop)
+pub fn watch_effects(host: Ipv4Addr, own_folders: Vec<PathBuf>, shift: u8) -> io::Result<()> {
+    Request::WatchEffects { host, own_folders, shift }.send().map(drop)
 }
 
 #[doc(hidden)]

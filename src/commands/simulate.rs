@@ -28,7 +28,7 @@ pub fn run(options: &SimulateOptions) -> Result<Exit, Failure> {
         enter_network(test.network)?;
         // Only one thread runs at a time, so more of them would only make more calls.
         tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(Failure::machine)?.block_on(async {
-            if test.setups == SetupUse::Saving {
+            if matches!(test.setups, SetupUse::Saving | SetupUse::Varied) {
                 let system = system_file::system(&test).map_err(Failure::bad_input)?;
                 return runner::save_setups(test, system, &|_| true).await.map(drop).map_err(Failure::trouble);
             }

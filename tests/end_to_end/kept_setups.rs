@@ -32,9 +32,13 @@ fn repeated_tokens(system: &SmallSystem, world: &str) -> usize {
 #[test]
 #[ignore = "needs a sandbox"]
 fn trials_share_the_data_of_a_setup_that_changes_nothing_else() {
-    let steps = "echo 1 > /tmp/scratch; rm /tmp/scratch; mkdir -p {data}/a; ln -s a {data}/link";
+    let steps =
+        "echo 1 > /tmp/scratch; rm /tmp/scratch; cd {data}; mkdir a; ln -s a link; touch old; sleep 0.05; touch new";
     for world in ["--deterministic", "--real"] {
-        assert!(repeated_tokens(&system(steps, "test -d link", ""), world) >= 2, "{world}");
+        assert!(
+            repeated_tokens(&system(steps, "test -d link && find new -newer old | grep new", ""), world) >= 2,
+            "{world}"
+        );
     }
     assert_eq!(repeated_tokens(&system("true", "true", "node.keep_setup = false"), "--deterministic"), 0);
 }
@@ -56,9 +60,13 @@ fn a_setup_with_another_effect_runs_in_each_trial() {
 
 #[test]
 #[ignore = "needs a sandbox"]
-fn real_trials_do_not_share_data_with_the_address_of_a_node() {
-    let system = system("hostname -i > {data}/address", "test \"$(cat address)\" = \"$(hostname -i)\"", "");
-    assert_eq!(repeated_tokens(&system, "--real"), 0);
+fn trials_do_not_share_data_that_depends_on_an_address_or_on_the_identity_of_a_file() {
+    for (world, fact) in
+        [("--real", "hostname -i"), ("--real", "stat -c %i token"), ("--deterministic", "stat -c %Z token")]
+    {
+        let system = system(&format!("cd {{data}}; {fact} | cksum > sum"), &format!("{fact} | cksum | cmp - sum"), "");
+        assert_eq!(repeated_tokens(&system, world), 0, "{fact}");
+    }
 }
 
 #[test]

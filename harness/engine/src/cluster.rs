@@ -90,6 +90,7 @@ pub struct Cluster {
     /// The ports of each node without a health check at the end of the first start.
     first_ports: Mutex<BTreeMap<String, BTreeSet<u16>>>,
     start_time: Duration,
+    pub(crate) nodes_with_kept_setup: Vec<String>,
     post: Option<Post>,
     pub(crate) reservations: reservation::Reservations,
 }
@@ -212,6 +213,7 @@ impl Cluster {
             joiners: Mutex::default(),
             first_ports: Mutex::default(),
             start_time: Duration::ZERO,
+            nodes_with_kept_setup: Vec::new(),
             post,
             reservations: Default::default(),
         };

@@ -19,6 +19,7 @@ pub struct EffectWatch {
     /// The files elsewhere that the programs have created, and not yet removed.
     temporary: BTreeSet<PathBuf>,
     effects: Effects,
+    shift: u8,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -31,8 +32,8 @@ enum Change {
 }
 
 impl EffectWatch {
-    pub fn new(address: Ipv4Addr, own_folders: Vec<PathBuf>) -> EffectWatch {
-        EffectWatch { address, own_folders, temporary: BTreeSet::new(), effects: Effects::default() }
+    pub fn new(address: Ipv4Addr, own_folders: Vec<PathBuf>, shift: u8) -> EffectWatch {
+        EffectWatch { address, own_folders, temporary: BTreeSet::new(), effects: Effects::default(), shift }
     }
 
     pub fn effects(&self) -> Effects {
@@ -83,6 +84,14 @@ impl Kernel {
 
     pub(super) fn effects_of(&self, host: HostId) -> Option<Effects> {
         self.effect_watches.get(&host).map(EffectWatch::effects)
+    }
+
+    /// See [`crate::guest::watch_effects`].
+    pub fn file_shift(&self) -> u8 {
+        if self.effect_watches.is_empty() {
+            return 0;
+        }
+        self.effect_watches.get(&self.threads[&self.current].host).map_or(0, |watch| watch.shift)
     }
 
     /// Returns the files that the current call may change.

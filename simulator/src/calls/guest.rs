@@ -133,9 +133,9 @@ impl Kernel {
                 let host = self.host_at(host)?;
                 self.repeat_ids(host);
             }
-            Request::WatchEffects { host, own_folders } => {
+            Request::WatchEffects { host, own_folders, shift } => {
                 let id = self.host_at(host)?;
-                self.effect_watches.insert(id, EffectWatch::new(host, own_folders));
+                self.effect_watches.insert(id, EffectWatch::new(host, own_folders, shift));
             }
             Request::Effects { host } => {
                 let host = self.host_at(host)?;

@@ -265,7 +265,7 @@ impl Kernel {
         status.st_atime_nsec = times.accessed.rem_euclid(SECOND);
         status.st_mtime = times.modified.div_euclid(SECOND);
         status.st_mtime_nsec = times.modified.rem_euclid(SECOND);
-        status.st_ctime = times.changed.div_euclid(SECOND);
+        status.st_ctime = times.changed.div_euclid(SECOND) - i64::from(self.file_shift());
         status.st_ctime_nsec = times.changed.rem_euclid(SECOND);
         if self.inodes.is_of_host(device) {
             hide_file_system(status);
@@ -299,13 +299,14 @@ impl Kernel {
 
     pub fn number_to_show(&mut self, inode: Inode) -> u64 {
         let Inode { device, number } = inode;
-        match self.inodes.renumberings.get(&device) {
+        let shown = match self.inodes.renumberings.get(&device) {
             None if !self.inodes.own.contains(&device) => self.inodes.number(inode),
             Some(all) if self.threads[&self.current].pid != self.first => {
                 all.of_copies.get(&number).copied().unwrap_or(number + all.offset)
             }
             _ => number,
-        }
+        };
+        shown + u64::from(self.file_shift())
     }
 
     fn times_to_show(&mut self, status: &stat) -> Times {

@@ -6,19 +6,13 @@ use super::Cluster;
 use crate::{
     store::RunDir,
     system::Setup,
-    test::NodeSpec,
+    test::{NodeSpec, SetupUse},
     view,
     world::{NodeCommands, OwnEnd, ProcessState},
 };
 use futures_util::future::try_join_all;
 use simulator::guest::{self, Effects};
-use std::{
-    fs, io,
-    net::IpAddr,
-    path::{Path, PathBuf},
-    process::Command,
-    time::Duration,
-};
+use std::{fs, io, net::IpAddr, path::Path, process::Command, time::Duration};
 
 const DIGEST: &str = "digest";
 /// A setup is kept only if it takes so many times as long as a copy of its data.
@@ -37,16 +31,19 @@ enum Tried {
 
 impl Cluster {
     /// Gives each node the kept result of its setup, if there is one for the same command and files.
-    pub(super) fn place_kept_setups(&self) -> io::Result<()> {
+    pub(super) fn place_kept_setups(&mut self) -> io::Result<()> {
         let Some(folder) = &self.test.kept_setups else { return Ok(()) };
+        let mut copied = Vec::new();
         for (spec, setup) in self.setups() {
             let kept = folder.join(&spec.name);
             if fs::read_to_string(kept.join(DIGEST)).is_ok_and(|digest| digest == setup.digest) {
                 let place = Setup::folder(&spec.data);
                 fs::create_dir(&place)?;
                 Setup::FILES.iter().try_for_each(|file| fs::copy(kept.join(file), place.join(file)).map(drop))?;
+                copied.push(spec.name.clone());
             }
         }
+        self.nodes_with_kept_setup = copied;
         Ok(())
     }
 
@@ -91,7 +88,7 @@ impl Cluster {
         };
         if let Some(host) = watched {
             let folders = view::data(spec.client.ip()).into_iter().chain([spec.data.clone()]);
-            guest::watch_effects(host, Vec::from_iter(folders))?;
+            guest::watch_effects(host, Vec::from_iter(folders), u8::from(self.test.setups == SetupUse::Varied))?;
         }
         let effects = || watched.map_or(Ok(Effects::default()), guest::effects);
         let has_effect = async {
@@ -139,20 +136,6 @@ impl Cluster {
         // Each simulation begins at the same time, and the times in the data must not lie in the future.
         let pause = if self.test.deterministic { took } else { Duration::ZERO };
         fs::write(file(Setup::PAUSE), format!("{:.3}", pause.as_secs_f64()))?;
-        let Some(copy_time) = self.run_alone(spec, setup.archive_command).await? else { return Ok(None) };
-        // Real runs differ in their addresses and their folders.
-        if !self.test.deterministic && has_any(file(Setup::DATA), [spec.client.ip().to_string(), path_text(&run)])? {
-            return Ok(None);
-        }
-        Ok(Some(copy_time))
+        self.run_alone(spec, setup.archive_command).await
     }
-}
-
-fn path_text(run: &RunDir) -> String {
-    run.path().file_name().unwrap_or_default().to_string_lossy().into_owned()
-}
-
-fn has_any(file: PathBuf, texts: [String; 2]) -> io::Result<bool> {
-    let content = fs::read(file)?;
-    Ok(texts.iter().any(|text| memchr::memmem::find(&content, text.as_bytes()).is_some()))
 }

@@ -176,6 +176,12 @@ async fn begin(
     {
         watchers.warn(format!("the file operations of the nodes were not saved: {error}"));
     }
+    if !evidence.accusations.is_empty() && !cluster.nodes_with_kept_setup.is_empty() {
+        let nodes = cluster.nodes_with_kept_setup.join(", ");
+        watchers.warn(format!(
+            "{nodes} began with a copy of the data that `setup` wrote in another run; `keep_setup = false` turns that off"
+        ));
+    }
     if test.deterministic && !keeps_data(test, Some(&results)) {
         test.all_node_names().iter().filter_map(|node| cluster.disk(node)).for_each(NodeDisk::abandon);
     }

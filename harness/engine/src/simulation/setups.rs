@@ -2,6 +2,7 @@
 //!
 //! The data for a simulation comes from another simulation, which has a fixed seed and only the settings that a setup can
 //! see. So a replay without this store makes the same data again. That simulation also shows which setups change nothing else.
+//! A second one has to write the same data, although it [varies](SetupUse::Varied) what a copy cannot keep.
 //! Real runs have other times and paths, so they get data from a real run of those setups.
 
 use super::{Record, job::Job, supervisor};
@@ -9,7 +10,7 @@ use crate::{
     lock,
     runner::{SAVED_SETUPS, save_setups},
     store::{RunDir, save_json},
-    system::System,
+    system::{Setup, System},
     test::{HEALTH, RunSpec, SetupUse, Test},
 };
 use std::{
@@ -98,18 +99,35 @@ impl Setups {
     }
 
     fn simulated(&self, test: &RunSpec, record: &Record, limit: Duration) -> Option<Kept> {
-        let record = record.for_job(Job::new(&saving_test(test), &[]));
-        let slot = Arc::clone(lock(&self.simulated).entry(serde_json::to_string(&record).ok()?).or_default());
-        slot.get_or_init(|| self.simulate(&record, &test.program, limit).ok()).clone()
+        let mut saving = saving_test(test);
+        let usual = record.for_job(Job::new(&saving, &[]));
+        saving.setups = SetupUse::Varied;
+        let varied = record.for_job(Job::new(&saving, &[]));
+        let slot = Arc::clone(lock(&self.simulated).entry(serde_json::to_string(&usual).ok()?).or_default());
+        slot.get_or_init(|| self.make([&usual, &varied], &test.program, limit).ok()).clone()
     }
 
-    /// The folder is empty if the simulation keeps nothing, for whatever reason. Each node then runs its own setup.
-    fn simulate(&self, record: &Record, program: &Path, limit: Duration) -> io::Result<Kept> {
-        let (scratch, kept) = (self.new_folder()?, self.new_folder()?);
+    /// The folder is empty if nothing can be kept, for whatever reason. Each node then runs its own setup.
+    fn make(&self, [usual, varied]: [&Record; 2], program: &Path, limit: Duration) -> io::Result<Kept> {
+        let kept = self.simulate(usual, program, limit)?;
+        let nodes = Vec::from_iter(fs::read_dir(kept.path())?.flatten().map(|entry| entry.file_name()));
+        if !nodes.is_empty() {
+            let other = self.simulate(varied, program, limit)?;
+            let data = |folder: &TempDir, node| fs::read(folder.path().join(node).join(Setup::DATA)).ok();
+            if nodes.iter().any(|node| data(&kept, node) != data(&other, node)) {
+                return Ok(Kept(Arc::new(self.new_folder()?)));
+            }
+        }
+        Ok(Kept(Arc::new(kept)))
+    }
+
+    /// Returns a folder with the setups that a simulation has saved.
+    fn simulate(&self, record: &Record, program: &Path, limit: Duration) -> io::Result<TempDir> {
+        let (scratch, saved) = (self.new_folder()?, self.new_folder()?);
         let run = RunDir::new(scratch.path());
         save_json(&run.simulation(), record)?;
-        let (mut supervisor, start) =
-            (supervisor::command(program, &run).stdout(Stdio::null()).spawn()?, Instant::now());
+        let start = Instant::now();
+        let mut supervisor = supervisor::command(program, &run).stdout(Stdio::null()).spawn()?;
         while supervisor.try_wait()?.is_none() {
             if start.elapsed() > limit {
                 supervisor.kill()?;
@@ -118,9 +136,9 @@ impl Setups {
         }
         let is_exact = Record::read(&run).ok().and_then(|it| it.fingerprint).is_some_and(|it| it.inexact.is_none());
         if is_exact && start.elapsed() <= limit {
-            let _nothing_was_saved = fs::rename(run.path().join(SAVED_SETUPS), kept.path());
+            let _nothing_was_saved = fs::rename(run.path().join(SAVED_SETUPS), saved.path());
         }
-        Ok(Kept(Arc::new(kept)))
+        Ok(saved)
     }
 
     async fn run_really(&self, mut test: RunSpec, system: Arc<dyn System>, simulated: &Kept) -> io::Result<Kept> {

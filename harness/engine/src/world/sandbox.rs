@@ -9,7 +9,7 @@ pub(crate) use whitewater_machine::world::sandbox::{
     ROOTS,
     container::{file_outside_volumes, mount_volumes, unmount_volumes},
 };
-pub use whitewater_machine::world::sandbox::{container::RUNS_MARK, enter_user_namespace};
+pub use whitewater_machine::world::sandbox::{container::RUNS_MARK, enter_user_namespace, skip_subnet};
 
 use super::{ProcessWorld, WorldError, site};
 use crate::{store::RunDir, test::Test};

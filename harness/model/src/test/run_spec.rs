@@ -52,6 +52,9 @@ pub enum SetupUse {
     Kept,
     /// The run only makes that data.
     Saving,
+    /// The same, with other values for all that differs between a copy and its original: the addresses of the nodes, the
+    /// inode numbers, and the times of change.
+    Varied,
 }
 
 impl SetupUse {

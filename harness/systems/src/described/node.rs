@@ -207,7 +207,8 @@ impl Node {
             Ready::Missing | Ready::Running => Ok(()),
             Ready::Tcp(port) => TcpStream::connect((host, *port)).await.map(drop),
             Ready::Http(port, path) => http::get((host, *port).into(), path, false).await.map(drop),
-            Ready::Log(text) if self.log.contains(text)? => Ok(()),
+            // The setup may have printed the same text.
+            Ready::Log(text) if self.log.contains(text)? && self.is_set_up() => Ok(()),
             Ready::Log(_) => Err(io::Error::other("the node has not printed this text")),
             Ready::Command(_) | Ready::Sql if self.questions.is_ready.load(Relaxed) => Ok(()),
             Ready::Sql => self.check_sql().await,
@@ -265,11 +266,14 @@ impl Node {
         errand
     }
 
+    fn is_set_up(&self) -> bool {
+        self.setup_mark.as_ref().is_none_or(|mark| mark.exists())
+    }
+
     /// Returns whether it is no mistake yet if the command `ready` cannot start.
     fn may_lack_ready_program(&self) -> bool {
         let limit = READY_PROGRAM_LIMIT.min(self.command_limit / 2);
-        self.setup_mark.as_ref().is_some_and(|mark| !mark.exists())
-            || self.questions.asked_since.get_or_init(Instant::now).elapsed() < limit
+        !self.is_set_up() || self.questions.asked_since.get_or_init(Instant::now).elapsed() < limit
     }
 
     async fn run_leader(&self, leader: &CommandLine) -> io::Result<String> {

@@ -15,6 +15,12 @@ use std::{
     process::Command,
 };
 
+/// GNU tar, with all extended attributes. With another tar, no setup is kept.
+const TAR: &str = "command -p tar --xattrs '--xattrs-include=*'";
+/// The options that keep holes and the ns of times, and leave out the times that differ between equal folders.
+const EXACTLY: &str =
+    "--format=posix --sparse --pax-option=exthdr.name=%d/%f.pax,exthdr.mtime=0,delete=atime,delete=ctime";
+
 /// The start of a node.
 pub struct Start<'a> {
     pub description: &'a NodeDescription,
@@ -67,7 +73,7 @@ impl Start<'_> {
         Some(Setup {
             digest: format!("{:016x}", simulator::digest(inputs.as_bytes())),
             command: self.shell(format!("set -e\n{}", self.preparation(self.data))),
-            archive_command: self.shell(format!("command -p tar -cf {archive} -C {} .", quote(self.data))),
+            archive_command: self.shell(format!("{TAR} {EXACTLY} -cf {archive} -C {} .", quote(self.data))),
         })
     }
 
@@ -89,7 +95,7 @@ impl Start<'_> {
         let folder = Setup::folder(self.data);
         let [archive, stdout, stderr, pause] = Setup::FILES.map(|name| quote(folder.join(name)));
         format!(
-            "command -p tar -xpf {archive} -C {data}\n\
+            "{TAR} -xpf {archive} -C {data}\n\
              command -p cat {stdout}\n\
              command -p cat {stderr} >&2\n\
              command -p sleep \"$(command -p cat {pause})\"\n\

@@ -79,6 +79,13 @@ pub fn enter() -> Result<(), Obstacle> {
     namespaces::enter()
 }
 
+/// Gives the next network other addresses than it would have had.
+#[doc(hidden)]
+pub fn skip_subnet() {
+    let (_, last) = &mut *lock(&SUBNETS);
+    *last = last.wrapping_add(1);
+}
+
 /// The parts of all nodes that the harness serves itself, so that faults can be injected into them.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Served {

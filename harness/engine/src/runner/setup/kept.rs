@@ -4,7 +4,8 @@ use crate::{
     cluster::Cluster,
     store::RunDir,
     system::System,
-    test::{RunSpec, Test},
+    test::{RunSpec, SetupUse, Test},
+    world::sandbox,
 };
 use std::{fs, io, path::PathBuf, sync::Arc, time::SystemTime};
 
@@ -22,6 +23,10 @@ pub async fn save_setups(
 ) -> io::Result<PathBuf> {
     let conventions = system.profile(&test).conventions;
     test.adopt(conventions);
+    let is_varied = test.setups == SetupUse::Varied;
+    if is_varied {
+        sandbox::skip_subnet();
+    }
     let run = RunDir::create(&test, SystemTime::now())?;
     let unchecked = run.path().join("unchecked");
     fs::create_dir(&unchecked)?;
@@ -33,7 +38,7 @@ pub async fn save_setups(
     drop(cluster);
     saved?;
 
-    if fs::read_dir(&unchecked)?.next().is_some() {
+    if !is_varied && fs::read_dir(&unchecked)?.next().is_some() {
         test.kept_setups = Some(unchecked.clone());
         let second_run = RunDir::create(&test, SystemTime::now())?;
         Cluster::start(system, &test, &second_run).await.map_err(io::Error::other)?.stop().await;
