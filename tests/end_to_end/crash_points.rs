@@ -357,3 +357,23 @@ fn a_program_is_accused_for_its_own_failed_sync_and_not_for_that_of_an_earlier_o
     logger("sync log").run(test, 1);
     logger("exit").run(test, 0);
 }
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn the_check_of_a_server_follows_a_crash_before_a_driver_can_overwrite_the_loss() {
+    let server = "import os, socket
+listener = socket.create_server(('', 99))
+while True:
+    with listener.accept()[0] as client:
+        if value := client.recv(9):
+            with open('value', 'wb', buffering=0) as file: file.write(value); os.fsync(file.fileno())
+            client.send(b'ok')";
+    let driver = "test \"$(echo 1 | busybox nc n1 99)\" = ok && touch $WHITEWATER_NOTES/saved; true";
+    let check = "test -s value || test ! -e $WHITEWATER_NOTES/saved || { echo the value is lost; exit 1; }";
+    let keys = "node.command = ['sh', '-c', 'program=$PWD/store.py; cd {data}; exec python3 -S $program']
+        node.ready = 'tcp:99'\ntest.nodes = 1";
+    let system = machine(keys, &[("serial_driver_a", driver), ("eventually_a", check)]);
+    let options = "--deterministic --nemesis kill --sources crash-points --trials 12 --jobs 1 --seed 1 --fail-fast";
+    let said = system.file("store.py", server).run(&format!("search --system system.toml {options}"), 1);
+    assert!(said.contains("the value is lost"), "{said}");
+}

@@ -103,10 +103,10 @@ impl<T: Clone> Targets<T> {
 
     /// Draws a hit, a preferred one if there is any. It leaves the corpus unless it is the last of its target.
     /// Early hits are likelier, because a prefix costs time and shows nothing new.
-    pub fn take(&mut self, name: &str, is_preferred: impl Fn(&T) -> bool, rng: &mut Rng) -> Option<Hit<T>> {
+    pub fn take(&mut self, name: &str, is_preferred: impl Fn(&Hit<T>) -> bool, rng: &mut Rng) -> Option<Hit<T>> {
         let hits = self.0.get_mut(name)?;
-        let has_preferred = hits.iter().any(|hit| is_preferred(&hit.detail));
-        let fitting = Vec::from_iter((0..hits.len()).filter(|at| !has_preferred || is_preferred(&hits[*at].detail)));
+        let has_preferred = hits.iter().any(&is_preferred);
+        let fitting = Vec::from_iter((0..hits.len()).filter(|at| !has_preferred || is_preferred(&hits[*at])));
         let weight = |at: &usize| (1.0 + Duration::from_nanos(hits[*at].time_ns).as_secs_f64()).powi(-3);
         let position = *fitting.choose_weighted(rng, weight).ok()?;
         Some(if hits.len() > 1 { hits.remove(position) } else { hits[position].clone() })
@@ -126,7 +126,7 @@ mod tests {
             let hit = Hit { trial: 0, time_ns: second * 1_000_000_000, situation: None, detail: second };
             targets.add("write".to_owned(), hit, rng);
         }
-        let taken = [(); 3].map(|()| targets.take("write", |second| *second > 0, rng).map(|hit| hit.detail));
+        let taken = [(); 3].map(|()| targets.take("write", |hit| hit.detail > 0, rng).map(|hit| hit.detail));
         assert_eq!(taken, [Some(100), Some(0), Some(0)]);
     }
 }

@@ -11,7 +11,7 @@ use crate::{
     points::Crash,
     seed,
     system::{NodePart, Profile, System, tests_clients},
-    test::{Equipment, NetworkKind, RunSpec, Test},
+    test::{CommandKind, Equipment, NetworkKind, RunSpec, Test},
 };
 use std::{fs::OpenOptions, path::PathBuf, rc::Rc, sync::Arc, time::Duration};
 
@@ -141,6 +141,13 @@ impl Space {
             && self.usual.network == NetworkKind::Sandbox
             && self.can_branch()
             && self.kinds.iter().any(|kind| kind.traits.at_call.is_some())
+    }
+
+    /// Returns whether scripts check a server, apart from those that write to it. A client would read soon after each crash, but
+    /// these drivers may overwrite a loss before any check sees it.
+    pub(super) fn has_late_checks(&self) -> bool {
+        self.profile.has_server
+            && self.usual.commands.as_ref().is_some_and(|all| !all.of(CommandKind::CHECKS).is_empty())
     }
 
     /// Returns whether trials can go on from the moments of others.

@@ -331,6 +331,8 @@ impl<'a> NemesisContext<'a> {
     pub async fn keep_in_force(&self, planned: &PlannedFault, fault: &Fault) {
         self.tell(fault);
         self.await_end(planned, fault).await;
+        // A driver could reach a node that is back before Whitewater has seen it answer.
+        self.cluster.activity.are_commands_stopped.fetch_or(has_stopped_drivers(fault), Relaxed);
     }
 
     /// Waits until the planned end of a fault, or until the run is stopped.

@@ -70,6 +70,10 @@ pub(super) trait Source: Save {
         false
     }
 
+    fn weight_factor(&self, _space: &Space) -> u32 {
+        1
+    }
+
     /// Returns whether its trials come before those of all other sources, whatever the debts are.
     fn goes_first(&self) -> bool {
         false
@@ -175,6 +179,6 @@ impl Entry {
             true => self.for_server,
             false => self.for_commands,
         };
-        weight * if source.has_untried() { UNTRIED_FACTOR } else { 1 }
+        weight * source.weight_factor(space) * if source.has_untried() { UNTRIED_FACTOR } else { 1 }
     }
 }

@@ -176,6 +176,10 @@ impl Gaps {
         })
     }
 
+    pub(super) fn has_chosen_sources(&self) -> bool {
+        self.rows.iter().any(|row| matches!(row.gap, Gap::ChosenSources { .. }))
+    }
+
     /// Returns the checks that the user has asked for, and that some trial has left out.
     pub(super) fn requested_checks(&self) -> impl Iterator<Item = &str> {
         self.rows.iter().filter_map(|row| match &row.gap {

@@ -159,13 +159,16 @@ impl State {
         if 2 * tried >= all || has_had_time {
             return None;
         }
+        let untried = all - tried;
+        if self.gaps.has_chosen_sources() {
+            return Some(format!("{untried} of {all} nemeses had too few tries from the sources of --sources"));
+        }
         let budget_s = (self.spent_s + self.unused_s).max(1.0);
         let factor = all as f64 / tried.max(1) as f64;
         let needed = match self.counts_trials {
             true => plural((self.trials as f64 * factor).ceil() as u64, "trial", "trials"),
             false => whole_seconds(Duration::from_secs_f64(budget_s * factor)).to_string(),
         };
-        let untried = all - tried;
         Some(format!(
             "the budget is too short: {untried} of {all} nemeses had too few tries; a verdict needs {needed} or more"
         ))

@@ -48,6 +48,8 @@ pub(super) struct Aimed {
     pub turn: u64,
     pub prefix: Trial,
     pub passing: Passing,
+    /// See [`Space::has_late_checks`](crate::search::Space::has_late_checks).
+    pub has_late_checks: bool,
 }
 
 impl Aimed {
@@ -70,7 +72,7 @@ impl Aimed {
 /// Returns the faults of a trial without a server. Each later command opens the store anew, so only a failed sync needs another
 /// fault: its loss shows when the cache is gone.
 fn on_one_machine(aimed: &Aimed, kinds: &[&'static FaultKind], rng: &mut Rng) -> Round {
-    let Aimed { prefix: Trial { test, faults, .. }, passing, turn, way, kind } = aimed;
+    let Aimed { prefix: Trial { test, faults, .. }, passing, turn, way, kind, .. } = aimed;
     let mut faults = faults.clone();
     // Saving crash states has taken time, so only its calls are the same.
     let call = if test.walk.is_some() { passing.counted() } else { passing.exact(Some(&passing.node)) };

@@ -15,9 +15,9 @@ use super::{Ended, Source, crash_states};
 use crate::{
     history::Effect,
     nemesis::{Exemptions, is_turn_of_short_write},
-    points::Point,
+    points::{Passing, Point},
     search::{
-        State, Trial,
+        Space, State, Trial,
         corpus::{Corpus, Hit},
         draw::{Chance, Draw},
         state::{Gap, Way},
@@ -30,6 +30,11 @@ pub(in crate::search) use order::Order;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 pub(super) use sweep::Sweeps;
+
+/// Where a server can have no sweeps, these trials get about the share of the time that sweeps have.
+const WITHOUT_SWEEPS_FACTOR: u32 = 6;
+/// The situation of a hit before the first success of its trial.
+const BEFORE_SUCCESS: &str = "before a success";
 
 #[derive(Default, Serialize, Deserialize)]
 pub(super) struct CrashPoints {
@@ -45,7 +50,7 @@ struct Try {
     way: Way,
     /// The random number of the fault.
     random: u64,
-    /// Whether the trial of an error has the crash of its sequel. The nemeses of the search may allow none.
+    /// See [`Aimed::excludes_repair`].
     is_repair_excluded: bool,
 }
 
@@ -90,10 +95,11 @@ impl Source for CrashPoints {
         if let Some(tried) = ended.own_number().and_then(|number| self.running.remove(&number))
             && let Some(fault) = ended.fault(tried.random)
             && fault.evidence.effect == Effect::Installed
+            && tried.is_repair_excluded
         {
             if tried.way == Way::Error {
                 // The loss shows only after the crash that follows the error.
-                if tried.is_repair_excluded && ended.is_checked() {
+                if ended.is_checked() {
                     table.count(&(test.variant.clone(), tried.point), tried.way);
                 }
             } else if ended.checked.includes(fault) {
@@ -116,7 +122,10 @@ impl Source for CrashPoints {
             is_complete &= key.is_some();
             if let Some(((_, point), trial)) = key.zip(ended.in_corpus) {
                 let name = corpus.point_order.add(point, passing.number, ended.ack_distance(passing.time));
-                corpus.points.add(name, Hit { trial, time_ns: passing.time, situation: None, detail: passing }, rng);
+                let is_early =
+                    space.has_late_checks() && ended.successes.first().is_none_or(|first| passing.time < *first);
+                let situation = is_early.then(|| BEFORE_SUCCESS.to_owned());
+                corpus.points.add(name, Hit { trial, time_ns: passing.time, situation, detail: passing }, rng);
             }
         }
         if !is_complete {
@@ -127,6 +136,10 @@ impl Source for CrashPoints {
     fn has_untried(&self) -> bool {
         !self.is_repeating
     }
+
+    fn weight_factor(&self, space: &Space) -> u32 {
+        if space.has_late_checks() && !self.is_repeating { WITHOUT_SWEEPS_FACTOR } else { 1 }
+    }
 }
 
 impl CrashPoints {
@@ -135,10 +148,22 @@ impl CrashPoints {
         let Next { name, point, way, turn, .. } = next;
         self.is_repeating = turn > 0;
         let must_be_short = way == Way::Error && is_turn_of_short_write(point.file()?.call, turn);
-        let hit = corpus.points.take(&name, |passing| passing.can_be_short || !must_be_short, &mut draw.rng)?;
+        let is_preferred = |hit: &Hit<Passing>| {
+            // If the drivers stop before one has succeeded, the checks have nothing to miss.
+            let is_too_early = hit.situation.as_deref() == Some(BEFORE_SUCCESS);
+            !is_too_early && (hit.detail.can_be_short || !must_be_short)
+        };
+        let hit = corpus.points.take(&name, is_preferred, &mut draw.rng)?;
         let prefix = corpus.prefix(&hit)?;
-        let aimed = Aimed { kind: kind_of(&draw.kinds, way, turn)?, way, turn, prefix, passing: hit.detail };
-        let is_repair_excluded = aimed.crash_after(&aimed.passing.counted(), &draw.kinds).is_some();
+        let aimed = Aimed {
+            kind: kind_of(&draw.kinds, way, turn)?,
+            way,
+            turn,
+            prefix,
+            passing: hit.detail,
+            has_late_checks: draw.space.has_late_checks(),
+        };
+        let is_repair_excluded = aimed.excludes_repair(&draw.kinds);
         let (trial, random) = aimed.trial(draw)?;
         self.running.insert(draw.number, Try { point, way, random, is_repair_excluded });
         Some(trial)

@@ -1,5 +1,6 @@
-//! Chooses how a trial goes on after the error at a crash point. A program that ignores an error often repairs the damage with
+//! Chooses how a trial goes on after the fault at a crash point. A program that ignores an error often repairs the damage with
 //! its next write of the same file, and a later check then sees nothing. Other mistakes show only if the program goes on.
+//! In the same way, a driver can overwrite what a crash has lost.
 
 use super::faults::Aimed;
 use crate::{
@@ -36,7 +37,16 @@ impl Sequel {
 
 impl Aimed {
     pub fn sequel(&self) -> Sequel {
-        if self.way == Way::Error { Sequel::of(self.passing.point.call, self.turn) } else { Sequel::Work }
+        match self.way {
+            Way::Error => Sequel::of(self.passing.point.call, self.turn),
+            _ if self.has_late_checks => Sequel::Checks,
+            _ => Sequel::Work,
+        }
+    }
+
+    /// Returns whether no later work can hide what the fault has done. Only then does the trial count as a try.
+    pub fn excludes_repair(&self, kinds: &[&'static FaultKind]) -> bool {
+        self.way != Way::Error || self.crash_after(&self.passing.counted(), kinds).is_some()
     }
 
     /// Without commands that check, the drivers do that.

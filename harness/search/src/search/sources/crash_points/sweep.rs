@@ -64,7 +64,7 @@ impl Sweeps {
             }
             let node = corpus.points.hits(&next.name).first().map(|hit| hit.detail.node.as_str());
             if let Some(random) = node.and_then(|node| timeline.crash_at(&next, node, time_ns.unwrap_or(0))) {
-                tries.push(Try { point: next.point, way: next.way, random, is_repair_excluded: false });
+                tries.push(Try { point: next.point, way: next.way, random, is_repair_excluded: true });
             }
         }
         if tries.is_empty() {
@@ -81,7 +81,7 @@ impl Sweeps {
         // The last trial with this number has not fitted into the budget.
         self.running.remove(&draw.number);
         let mut ways = vec![Way::Kill, Way::Power];
-        ways.retain(|way| space.can_branch() && kind_of(&draw.kinds, *way, 0).is_some());
+        ways.retain(|way| space.can_branch() && !space.has_late_checks() && kind_of(&draw.kinds, *way, 0).is_some());
         let is_of_start = |hit: &Hit<Passing>| corpus.trial(hit.trial).is_none_or(|it| space.is_about_start(&it.test));
         let mut due = corpus.point_order.for_sweep(&space.usual.variant, &state.coverage.points, &ways);
         due.retain(|next| {
@@ -93,7 +93,7 @@ impl Sweeps {
 
     pub fn observe(&mut self, ended: &Ended<'_>, state: &mut State) {
         let points = state.coverage.points.rows().len();
-        self.has_untried |= points > mem::replace(&mut self.points, points);
+        self.has_untried |= points > mem::replace(&mut self.points, points) && !ended.space.has_late_checks();
         let tries = ended.number.and_then(|number| self.running.remove(&number));
         for tried in tries.filter(|_| ended.is_own).unwrap_or_default() {
             let fault = ended.fault(tried.random);
