@@ -100,8 +100,7 @@ impl Kinds {
             let failure = match error {
                 TIMEOUT if ended - begun < calm.recovery => Failure::Impatience,
                 TIMEOUT => Failure::Silence,
-                _ if changes.may_explain(operation) => Failure::Conflict,
-                _ => Failure::Error,
+                _ => changes.classify(operation),
             };
             Answer::Failure(failure, error.into())
         } else if operation.outcome != Outcome::Ok && self.conditional.contains(&&*operation.f) {

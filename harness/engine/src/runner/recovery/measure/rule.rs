@@ -142,9 +142,18 @@ impl<'a> Judge<'a> {
 
     /// Returns whether nearly all late failures may be conflicts. Those of a broken service also come at other times.
     fn has_only_conflicts(&self) -> bool {
-        let late = self.after_faults().iter().filter(|attempt| self.is_late(attempt));
-        let conflicts = late.filter(|attempt| attempt.failure() == Some(Failure::Conflict)).count();
-        conflicts as f64 >= CONFLICT_SHARE * f64::from(self.counts().late.shown)
+        let Sample { before, late } = self.counts();
+        let count = |failure| {
+            let tries = self.after_faults().iter().filter(|attempt| self.is_late(attempt));
+            tries.filter(|attempt| attempt.failure() == Some(failure)).count()
+        };
+        // Clients that mostly abort each other without faults can get into a state in which none of them succeeds.
+        let conflicts = match 2 * before.shown > before.trials {
+            true => count(Failure::Conflict) + count(Failure::Collision),
+            false if late.shown < late.trials => count(Failure::Conflict),
+            false => 0,
+        };
+        conflicts as f64 >= CONFLICT_SHARE * f64::from(late.shown)
     }
 
     fn sample(&self) -> Standing {
@@ -157,7 +166,7 @@ impl<'a> Judge<'a> {
             RetryOutcome::NotTried
         } else if sample.is_tolerable() {
             RetryOutcome::Worked
-        } else if !has_only_failures && self.has_only_conflicts() {
+        } else if self.has_only_conflicts() {
             RetryOutcome::Contended
         } else if has_only_failures && sample.is_surely_worse() && self.series.left_key.is_none() {
             RetryOutcome::Failed

@@ -44,6 +44,8 @@ pub(crate) enum Failure {
     Error,
     /// The same, while another client has changed one of its keys.
     Conflict,
+    /// The same, but the other client has not succeeded either.
+    Collision,
     /// A client has given up sooner than the time for recovery, so the system may only be slow.
     Impatience,
     /// A client has waited for all of that time.
