@@ -135,7 +135,7 @@ impl Cluster {
         fs::write(file(Setup::STDERR), fs::read(run.node_stderr(&spec.name))?)?;
         // Each simulation begins at the same time, and the times in the data must not lie in the future.
         let pause = if self.test.deterministic { took } else { Duration::ZERO };
-        fs::write(file(Setup::PAUSE), format!("{:.3}", pause.as_secs_f64()))?;
+        fs::write(file(Setup::SECONDS), format!("{:.3}", pause.as_secs_f64()))?;
         self.run_alone(spec, setup.archive_command).await
     }
 }

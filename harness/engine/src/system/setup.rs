@@ -21,8 +21,8 @@ impl Setup {
     pub const STDOUT: &str = "stdout";
     pub const STDERR: &str = "stderr";
     /// The seconds that have to pass before the node starts.
-    pub const PAUSE: &str = "pause";
-    pub const FILES: [&str; 4] = [Setup::DATA, Setup::STDOUT, Setup::STDERR, Setup::PAUSE];
+    pub const SECONDS: &str = "seconds";
+    pub const FILES: [&str; 4] = [Setup::DATA, Setup::STDOUT, Setup::STDERR, Setup::SECONDS];
 
     /// Returns the folder with these files, for the node with this data folder.
     pub fn folder(data: &Path) -> PathBuf {
