@@ -179,7 +179,8 @@ async fn begin(
     if !evidence.accusations.is_empty() && !cluster.nodes_with_kept_setup.is_empty() {
         let nodes = cluster.nodes_with_kept_setup.join(", ");
         watchers.warn(format!(
-            "{nodes} began with a copy of the data that `setup` wrote in another run; `keep_setup = false` turns that off"
+            "{nodes} began with a copy of the data that `setup` wrote in another run; \
+             to rule that out as the cause, search again with `keep_setup = false` in the system file"
         ));
     }
     if test.deterministic && !keeps_data(test, Some(&results)) {

@@ -93,12 +93,12 @@ impl Start<'_> {
     /// Returns the lines that replace those, if another run has made the data. The node's `PATH` may lack these programs.
     fn unpacking(&self) -> String {
         let folder = Setup::folder(self.data);
-        let [archive, stdout, stderr, pause] = Setup::FILES.map(|name| quote(folder.join(name)));
+        let [archive, stdout, stderr, seconds] = Setup::FILES.map(|name| quote(folder.join(name)));
         format!(
             "{TAR} -xpf {archive} -C {data}\n\
              command -p cat {stdout}\n\
              command -p cat {stderr} >&2\n\
-             command -p sleep \"$(command -p cat {pause})\"\n\
+             command -p sleep \"$(command -p cat {seconds})\"\n\
              command -p rm -r {folder}\n",
             data = quote(self.data),
             folder = quote(&folder),

@@ -161,7 +161,9 @@ impl State {
         }
         let untried = all - tried;
         if self.gaps.has_chosen_sources() {
-            return Some(format!("{untried} of {all} nemeses had too few tries from the sources of --sources"));
+            return Some(format!(
+                "{untried} of {all} nemeses had too few tries; search without --sources, or for longer"
+            ));
         }
         let budget_s = (self.spent_s + self.unused_s).max(1.0);
         let factor = all as f64 / tried.max(1) as f64;

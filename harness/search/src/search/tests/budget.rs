@@ -8,7 +8,7 @@ use super::{
 use crate::{
     checker::Obstacles,
     exit::{Exit, Failure},
-    search::{Accepted, Search, Tally, budget::TRIAGE_SHARE, cost::Cost, task::Task},
+    search::{Accepted, Search, Tally, budget::TRIAGE_SHARE, cost::Cost, state::Gap, task::Task},
     series::{Outcome, Proposal, Strategy},
     test::{KeepData, RunSpec, Test},
 };
@@ -268,6 +268,15 @@ fn a_search_without_time_for_most_nemeses_names_the_budget_that_it_needs() {
         );
     }
     assert_eq!(Stored::merged(&[&two, &having_tried(&["power torn"])]).ends().0, 0, "the slices have tried most");
+}
+
+#[test]
+fn a_search_with_chosen_sources_does_not_blame_its_budget_alone() {
+    let mut state = having_tried(&["kill", "pause"]).state();
+    state.gaps.add(Gap::ChosenSources { sources: vec!["crash-points".to_owned()] }, 1);
+    let (exit, reason) = state.verdict();
+    assert_eq!(exit, Exit::Nothing);
+    assert!(reason.starts_with("3 of 5 nemeses had too few tries; search without --sources"), "{reason}");
 }
 
 #[test]
