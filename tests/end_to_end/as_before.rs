@@ -180,6 +180,44 @@ serve(lambda it: error(11, 'busy') if next(count) % 5 else store(it))";
 
 #[test]
 #[ignore = "needs a sandbox and Python"]
+fn a_usual_error_gets_more_tries_than_the_time_for_recovery_holds() {
+    let store = |successes_after_restart: &str| {
+        let server = format!(
+            "store, count, restarted = on_disk(), iter(range(10**9)), is_restarted()
+def answer(it):
+    number = next(count)
+    if not restarted:
+        return store(it) if number % 8 == 7 else error(14, 'busy')
+    return store(it) if number in {successes_after_restart} else error(14, 'busy')
+serve(answer)"
+        );
+        SmallSystem::new(&server).faults(&["nemesis = 'kill', nodes = ['n1'], start = '3900ms', duration = '100ms'"])
+    };
+    let options = "--schedule faults.toml --time-limit 4s --recovery 2s --workload set --concurrency 1";
+    // One probe and one final read meet 40 failures in a row.
+    store("{40, 48, 90, *range(96, 10**5, 8)}").simulate(options, 0);
+    store("[]").simulate(options, 3);
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_check_that_fails_with_an_expected_error_has_the_time_for_recovery() {
+    let service = |check: &str| {
+        let description = "commands.expected = ['busy']
+node = { command = ['sh', '-c', 'mkdir /tmp/{name} || date +%s >/tmp/again; exec sleep 999'], ready = ['true'] }";
+        let check = format!("since=$(($(date +%s) - $(cat /tmp/again || echo 0))); {check}");
+        (machine(description, &[("serial_driver_a", ""), ("eventually_a", &check)]), "--rate 10")
+    };
+    simulate(service("[ $since -gt 2 ] || { echo busy; exit 1; }"), 0, 0);
+    let said = simulate(service("[ $since -gt 9 ] || { echo busy; exit 1; }"), 0, 3);
+    assert!(said.contains("eventually_a did not work again in the time for recovery: busy"), "{said}");
+    simulate(service("[ $since -gt 2 ] || { echo the sum is wrong; exit 1; }"), 0, 1);
+    let said = simulate(service("echo busy; exit 1"), 0, 1);
+    assert!(said.contains("without faults"), "{said}");
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
 fn a_key_from_before_a_fault_has_to_accept_changes_unless_it_is_full_without_faults_too() {
     let store = |condition: &str| {
         let server = format!(
@@ -276,6 +314,38 @@ serve(through_n1(keep))"
     let said = broker(35).simulate(options, 3);
     assert!(said.contains("only after the time for recovery; raise --recovery"), "{said}");
     broker(1000).simulate(options, 1);
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn items_that_come_one_by_one_are_late_unless_they_do_so_without_faults_too() {
+    let broker = |is_slow: &str| {
+        let server = format!(
+            "queues, due, begun = {{}}, [0], time.time()
+def keep(it):
+    queue = queues.setdefault(it['key'], [])
+    if it['type'] == 'enqueue':
+        queue.append(it['value'])
+        return {{}}
+    if not queue or time.time() < due[0] or sum(map(len, queues.values())) <= 10 and time.time() < begun + 4:
+        return {{'value': None}}
+    due[0] = time.time() + (0.4 if {is_slow} else 0)
+    return {{'value': queue.pop(0)}}
+if NAME == 'n2' and is_restarted():
+    open('/tmp/again', 'w').close()
+serve(through_n1(keep))"
+        );
+        SmallSystem::new(&server)
+            .replace("client.py", "sys.argv[1]", "'n1'")
+            .replace("system.toml", r#""read", "write", "cas", "add""#, r#""enqueue", "dequeue""#)
+            .faults(&["nemesis = 'kill', nodes = ['n2'], start = '2500ms', duration = '100ms'"])
+    };
+    let options = "--schedule faults.toml --time-limit 3s --recovery 2s --nodes 2 --rate 20 --workload queue \
+        --consistency at-least-once";
+    let said = broker("os.path.exists('/tmp/again')").simulate(options, 3);
+    assert!(said.contains("although items were waiting"), "{said}");
+    let said = broker("time.time() > begun + 3").simulate(options, 0);
+    assert!(said.contains("no better without faults"), "{said}");
 }
 
 #[test]

@@ -167,6 +167,14 @@ fn is_error_status(word: &str) -> bool {
     matches!(word.parse::<u16>(), Ok(400..=431 | 500..=511))
 }
 
+/// Returns the first status of HTTP that an error names, if it is one of a failure.
+pub(crate) fn http_status(error: &str) -> Option<u16> {
+    let words = words(error);
+    let is_key = |word: &Word<'_>| has(BEFORE_STATUS, word.text) || has(CODES, word.text);
+    let pair = words.windows(2).find(|pair| is_key(&pair[0]) && is_error_status(pair[1].text))?;
+    pair[1].text.parse().ok()
+}
+
 /// Masks the statuses of HTTP in a masked line, as stored identities may have done.
 pub(crate) fn without_statuses(line: &str) -> String {
     let words = words(line);

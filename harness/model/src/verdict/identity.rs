@@ -13,7 +13,8 @@ use crate::{
     symptom::RECOVERY,
 };
 use notation::{
-    CommandFailure, SIGNAL, STATEMENT, after_line, before_brackets, is_short_form, lacks_cause, without_lines,
+    CommandFailure, SIGNAL, STATEMENT, after_line, before_brackets, is_short_form, lacks_cause, split_at_line,
+    without_lines,
 };
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -185,9 +186,10 @@ impl Identity {
                 }
             }
             (Property { checker, property }, Property { checker: finder, property: violated }) => {
-                let subject = before_brackets(violated).filter(|_| finder == RECOVERY);
-                let has_property = matches(property, violated) || subject.is_some_and(|it| matches(property, it));
-                matches(checker, finder) && has_property
+                // A failure of recovery whose cause is unknown may have any cause.
+                let has_subject = before_brackets(violated).is_some_and(|subject| matches(property, subject))
+                    || before_brackets(property).is_some_and(|subject| subject == violated);
+                matches(checker, finder) && (matches(property, violated) || (finder == RECOVERY && has_subject))
             }
             (
                 Identity::WrongAnswer { class: WrongAnswer::Lost | WrongAnswer::Stale },
@@ -198,6 +200,14 @@ impl Identity {
             (Property { .. }, Identity::Outage) => self.is_among(&[Shortfall::NotServing, Shortfall::NotBack]),
             _ => self == other,
         }
+    }
+
+    /// Returns the identity that stored accept files have for a command that fails with expected errors for too long.
+    #[doc(hidden)]
+    pub fn as_failed_command(&self) -> Option<Identity> {
+        let Identity::Property { checker, property } = self else { return None };
+        let (command, message) = split_at_line(property).filter(|_| checker == RECOVERY)?;
+        Some(CommandFailure::Message(message.to_owned()).identity(command))
     }
 
     /// Returns whether `other` is this bug, and says no less about it.

@@ -100,11 +100,12 @@ impl Retry {
             self.ability, self.error
         );
         // One script may have many checks. The error of an operation depends on the fault.
-        let subject = match self.ability {
-            Ability::Command { .. } => after_line(&self.ability.key(), &masked(&self.error)),
-            _ => self.ability.key(),
+        let (key, error) = (self.ability.key(), &self.error);
+        let failure = match self.ability {
+            Ability::Command { .. } => Shortfall::Worse.failure_of(&after_line(&key, &masked(error)), sentence),
+            _ => Shortfall::Worse.failure_of(&key, sentence).with_error(error),
         };
-        Shortfall::Worse.failure_of(&subject, sentence).accusation()
+        failure.accusation()
     }
 
     /// Returns this suspect as the retries of a control run decide it.

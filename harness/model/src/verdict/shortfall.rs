@@ -1,7 +1,10 @@
 //! The ways in which a system can fail to recover, and which of them damaged data excuses.
 
-use super::{Accusation, Identity, Origin};
-use crate::symptom::RECOVERY;
+use super::{
+    Accusation, Identity, Origin,
+    identity::notation::{after_line, before_brackets},
+};
+use crate::{mask::http_status, symptom::RECOVERY};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Shortfall {
@@ -46,6 +49,8 @@ pub struct RecoveryFailure {
     pub shortfall: Shortfall,
     /// The role or the command that it concerns. The same shortfall of another one is another bug.
     pub subject: Option<String>,
+    /// The status of HTTP with which the system has answered. The rest of an error depends on the fault.
+    pub status: Option<u16>,
     pub sentence: String,
 }
 
@@ -96,22 +101,29 @@ impl Shortfall {
     }
 
     pub fn failure(self, sentence: String) -> RecoveryFailure {
-        RecoveryFailure { shortfall: self, subject: None, sentence }
+        RecoveryFailure { shortfall: self, subject: None, status: None, sentence }
     }
 
     pub fn failure_of(self, subject: &str, sentence: String) -> RecoveryFailure {
-        RecoveryFailure { shortfall: self, subject: Some(subject.to_owned()), sentence }
+        RecoveryFailure { shortfall: self, subject: Some(subject.to_owned()), status: None, sentence }
     }
 }
 
 impl RecoveryFailure {
+    pub fn with_error(self, error: &str) -> RecoveryFailure {
+        RecoveryFailure { status: http_status(error), ..self }
+    }
+
     pub fn accusation(&self) -> Accusation {
-        let property = match (self.shortfall, &self.subject) {
+        let mut property = match (self.shortfall, &self.subject) {
             // Stored entries name only the operation or the command.
             (Shortfall::Worse, Some(subject)) => subject.clone(),
             (shortfall, Some(subject)) => format!("{}: {subject}", shortfall.name()),
             (shortfall, None) => shortfall.name().to_owned(),
         };
+        if let Some(status) = self.status {
+            property = after_line(&property, &format!("status {status}"));
+        }
         let accusation = Accusation::not_recovered(self.sentence.clone());
         let identity = Identity::Property { checker: RECOVERY.to_owned(), property };
         Accusation { origin: Origin { identity, ..accusation.origin }, ..accusation }
@@ -126,7 +138,8 @@ impl Identity {
 
     pub(super) fn is_among(&self, shortfalls: &[Shortfall]) -> bool {
         let Identity::Property { checker, property } = self else { return false };
-        let name = property.split_once(": ").map_or(property.as_str(), |(name, _)| name);
+        let property = before_brackets(property).unwrap_or(property);
+        let name = property.split_once(": ").map_or(property, |(name, _)| name);
         checker == RECOVERY && shortfalls.iter().any(|shortfall| shortfall.name() == name)
     }
 }
@@ -151,6 +164,15 @@ mod tests {
             }
         }
         assert!(!Identity::Outage.covers(&identity(Shortfall::Worse, "add")));
+    }
+
+    #[test]
+    fn two_statuses_of_http_are_two_bugs_and_an_error_without_one_may_be_either() {
+        let with = |error| Shortfall::NotServing.failure(String::new()).with_error(error).accusation().origin.identity;
+        let (broken, silent) = (with("status 500: pool 7 is empty"), with("timeout after 500 ms"));
+        assert!(broken.covers(&with("error 13: HTTP Error 500: Internal Server Error")));
+        assert!(!broken.covers(&with("status 502: Bad Gateway")));
+        assert!(broken.covers(&silent) && silent.covers(&broken) && Identity::Outage.covers(&broken));
     }
 
     #[test]

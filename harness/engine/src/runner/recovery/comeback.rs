@@ -196,7 +196,7 @@ impl Shortfalls {
         let (what, error) = (listed(&lost), error.unwrap_or("no node was left to ask"));
         let sentence = format!("acknowledged data could not be read again: no node answered for {what}: {error}");
         if !lost.is_empty() {
-            self.failures.push(Shortfall::Unreadable.failure(sentence));
+            self.failures.push(Shortfall::Unreadable.failure(sentence).with_error(error));
         }
     }
 
@@ -223,7 +223,8 @@ impl Shortfalls {
             _ => format!("node {node} served before, and refused all final reads: {error}"),
         };
         if must_all_answer(cluster, rounds) && !damage::excuses(cluster, Shortfall::RefusedReads, node) {
-            self.failures.push(Shortfall::RefusedReads.failure_of(cluster.test().role_name(node), sentence));
+            let failure = Shortfall::RefusedReads.failure_of(cluster.test().role_name(node), sentence);
+            self.failures.push(failure.with_error(error));
         } else {
             self.remarks.push(sentence);
         }

@@ -7,7 +7,7 @@
 //! A broker may also limit the jobs that a consumer holds, and the workload leaves some unacknowledged on purpose. So if a queue
 //! stays silent, the consumers acknowledge those, and get their time again.
 
-use super::{Recovery, comeback::listed, final_reads::keys};
+use super::{Recovery, comeback::listed, final_reads::keys, late_items};
 use crate::{
     client::DataType,
     cluster::activity::Activity,
@@ -29,7 +29,7 @@ use std::{
 };
 
 const TAKES: [&str; 2] = ["take", "dequeue"];
-const PUTS: [&str; 2] = ["submit", "enqueue"];
+pub(super) const PUTS: [&str; 2] = ["submit", "enqueue"];
 /// So many deliveries from a queue are enough, however many items wait.
 const DELIVERIES_MAX: usize = 200;
 /// A queue is silent after one of so many parts of the time for recovery.
@@ -66,11 +66,12 @@ impl Recovery<'_> {
         Ok(mem::take(&mut *lock(&drain)))
     }
 
-    pub(super) fn judge_consumers(&mut self, drain: &Drain) {
+    /// `phases` are the times in which the old consumers and the final reads have emptied the queues, in ns.
+    pub(super) fn judge_consumers(&mut self, drain: &Drain, phases: &[Range<u64>]) {
         if !self.failures.is_empty() || self.run.is_interrupted() {
             return;
         }
-        match drain.doubt(&self.clients.history) {
+        match drain.doubt(&self.clients.history).or_else(|| self.late_items(phases)) {
             Some(doubt) => self.progress.retries.push(doubt),
             None if !drain.open.is_empty() => {
                 let queues = listed(&drain.open.keys().map(String::as_str).collect());
@@ -83,6 +84,17 @@ impl Recovery<'_> {
             }
             None => {}
         }
+    }
+
+    fn late_items(&self, phases: &[Range<u64>]) -> Option<Retry> {
+        let (test, faults) = (self.run.test, &self.progress.faults);
+        let is_control = test.abilities_to_repeat.contains(&Ability::Consumers);
+        let follows_faults = faults.iter().any(|fault| fault.healed.is_some()) && self.run.are_undone(faults);
+        let recovery = test.recovery_ms * 1_000_000;
+        if !(is_control || follows_faults) || phases.iter().all(|phase| phase.end - phase.start <= recovery) {
+            return None;
+        }
+        late_items::doubt(&self.clients.history.so_far(), phases, recovery, is_control)
     }
 }
 
@@ -126,15 +138,15 @@ impl Queue {
 }
 
 /// A job may come with its receipt.
-fn item(delivery: &Value) -> String {
+pub(super) fn item(delivery: &Value) -> String {
     delivery.get(0).unwrap_or(delivery).to_string()
 }
 
-fn is_take(operation: &Operation) -> bool {
+pub(super) fn is_take(operation: &Operation) -> bool {
     TAKES.contains(&&*operation.f)
 }
 
-fn is_delivery(operation: &Operation) -> bool {
+pub(super) fn is_delivery(operation: &Operation) -> bool {
     is_take(operation) && operation.outcome == Outcome::Ok && !operation.output[1].is_null()
 }
 

@@ -1,6 +1,7 @@
 //! The final reads: after the faults, each node that answers reads is asked for all keys. A read that fails is repeated as a
 //! new operation, so that no key is left out in silence. After a timeout, it gets more time, within that for recovery.
 
+use super::usual_errors::UsualErrors;
 use crate::{
     checker::ChangeStream,
     client::{Client, home},
@@ -87,6 +88,7 @@ pub(crate) struct FinalReads<'a> {
     /// The positions of these reads.
     unread: Mutex<BTreeSet<usize>>,
     next_process: Mutex<ProcessId>,
+    usual: UsualErrors<'a>,
 }
 
 /// The state that the clients of one [`Reader`] share.
@@ -102,7 +104,8 @@ struct Asking {
 impl<'a> FinalReads<'a> {
     pub fn new(clients: &'a Clients, reads: &'a [Invocation], first: ProcessId, patience: Duration) -> FinalReads<'a> {
         let unread = Mutex::new((0..reads.len()).collect());
-        FinalReads { clients, reads, patience, unread, next_process: Mutex::new(first) }
+        let usual = UsualErrors::of(&clients.history);
+        FinalReads { clients, reads, patience, unread, next_process: Mutex::new(first), usual }
     }
 
     /// Asks all readers at the same time, and returns what each has not answered.
@@ -266,8 +269,10 @@ impl<'a> FinalReads<'a> {
     }
 
     fn gives_up(&self, reader: &Reader, asking: &Asking) -> bool {
+        let patience = self.patience_with(reader);
         asking.failures >= FAILURES_MIN
-            && asking.last_success.elapsed() > self.patience_with(reader) + self.clients.counts.longest_start()
+            && asking.last_success.elapsed() > patience + self.clients.counts.longest_start()
+            && (patience.is_zero() || !self.usual.explain(asking.failures as usize, &asking.left.error))
     }
 
     /// Returns a new process with this home.

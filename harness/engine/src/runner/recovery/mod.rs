@@ -4,15 +4,19 @@ pub(super) mod comeback;
 mod consumers;
 mod damage;
 pub(super) mod digests;
+#[cfg(test)]
+mod example;
 pub(super) mod final_reads;
 mod health;
 pub(super) mod laggards;
+mod late_items;
 pub(super) mod measure;
 mod pacing;
 pub(super) mod replicas;
 mod requests;
 mod restart_loop;
 pub(super) mod service;
+mod usual_errors;
 
 use super::{
     test_run::{INTERRUPTED_RECOVERY_MAX, TestRun},
@@ -36,7 +40,7 @@ use crate::{
 };
 use measure::{Calm, Measure};
 use requests::is_open_change;
-use service::{NotServed, await_service};
+use service::{NotServed, Persistence, await_service};
 use std::{
     mem,
     pin::pin,
@@ -44,6 +48,7 @@ use std::{
     time::{Duration, Instant},
 };
 use tokio::{sync::watch, time::timeout};
+use usual_errors::UsualErrors;
 
 /// How long the cluster may refuse new clients before some of the workload's own make room.
 const ROOM_WAIT: Duration = Duration::from_millis(500);
@@ -69,10 +74,12 @@ impl TestRun<'_> {
             return Ok(());
         }
         recovery.await_nodes(healing).await;
+        let consumers_begin = clients.clock.now();
         let drain = recovery.end_consumers(&mut next_process).await?;
         drain.removals.iter().for_each(|removal| generator.complete(removal));
+        let reads_begin = clients.clock.now();
         recovery.check_finally(&mut *generator, next_process).await?;
-        recovery.judge_consumers(&drain);
+        recovery.judge_consumers(&drain, &[consumers_begin..reads_begin, reads_begin..clients.clock.now()]);
         recovery.await_laggards().await;
         recovery.compare_replicas().await;
         recovery.audit().await?;
@@ -106,7 +113,7 @@ impl TestRun<'_> {
     }
 
     /// Waits until the healed part of the cluster serves, and returns how long that took.
-    async fn await_core(&self, core: &Core) -> Result<Duration, NotServed> {
+    async fn await_core(&self, core: &Core, clients: &Clients) -> Result<Duration, NotServed> {
         if self.test.has_probes() || !self.test.wait().is_zero() {
             self.watchers.phase(Phase::Recovery);
         }
@@ -119,7 +126,9 @@ impl TestRun<'_> {
         }
         let timeout = Duration::from_millis(self.test.operation_timeout_ms);
         let (kind, homes) = (self.workload.kind(), core.homes);
-        let served = await_service(&**self.system, kind, &core.nodes, homes, timeout, limit, self.test.limited_rate());
+        let usual = UsualErrors::of(&clients.history);
+        let persistence = Persistence { limit, rate: self.test.limited_rate(), usual: Some(&usual) };
+        let served = await_service(&**self.system, kind, &core.nodes, homes, timeout, persistence);
         tokio::select! {
             served = served => served.map_err(|error| {
                 let (limit, all) = (humantime::format_duration(limit), self.cluster.nodes().len());
@@ -165,7 +174,7 @@ struct Recovery<'a> {
 
 impl Recovery<'_> {
     async fn await_service(&mut self) {
-        let mut served = pin!(self.run.await_core(&self.core));
+        let mut served = pin!(self.run.await_core(&self.core, self.clients));
         // The idle clients may hold all connections that a server allows. First one for each node makes room, and then all do.
         let recovery = Duration::from_millis(self.run.test.recovery_ms);
         let mut result = None;
@@ -181,7 +190,7 @@ impl Recovery<'_> {
             None => served.await,
         };
         if let Err(error) = &self.served {
-            self.failures.push(Shortfall::NotServing.failure(error.sentence.clone()));
+            self.failures.push(Shortfall::NotServing.failure(error.sentence.clone()).with_error(&error.error));
         }
     }
 
@@ -215,6 +224,7 @@ impl Recovery<'_> {
             Ending { clients: self.clients, generator, next_process, core: &self.core, has_recovered, answers };
         let unfinished = self.run.actors.finish(ending).await?;
         self.failures.extend(unfinished.failures);
+        self.progress.retries.extend(unfinished.retries);
         self.progress.gaps.extend(unfinished.gaps);
         Ok(())
     }

@@ -1,5 +1,6 @@
 //! Checks whether a healed cluster serves again.
 
+use super::usual_errors::UsualErrors;
 use crate::{
     client::{Answer, Client, ClientSpec, DataType, Endpoint, OperationKind, ReadConsistency, resp::StandardMapping},
     future::join_all,
@@ -33,9 +34,21 @@ const PATIENCE: Duration = Duration::from_millis(500);
 #[derive(Clone, Debug, Default)]
 pub(crate) struct NotServed {
     pub sentence: String,
+    /// The part of the sentence that comes from the client.
+    pub error: String,
     /// `Ok` if the cluster answers, but does not keep a write. `None` if no attempt has ended.
     pub outcome: Option<Outcome>,
     pub has_timed_out: bool,
+}
+
+/// How long and how often a cluster is tried.
+#[derive(Clone, Copy)]
+pub(crate) struct Persistence<'a> {
+    pub limit: Duration,
+    /// The attempts keep to it, if each client then has [`ATTEMPTS_MIN`] of them.
+    pub rate: Option<f64>,
+    /// The attempts go on after the limit for as long as these errors explain their failures.
+    pub usual: Option<&'a UsualErrors<'a>>,
 }
 
 /// Returns the timeout of an operation that has to succeed within `limit` after the workload. A workload's clients may be
@@ -58,19 +71,18 @@ pub async fn wait_for_service(
     timeout: Duration,
     limit: Duration,
 ) -> Result<Duration, String> {
-    await_service(system, kind, nodes, homes, timeout, limit, None).await.map_err(|error| error.sentence)
+    let persistence = Persistence { limit, rate: None, usual: None };
+    await_service(system, kind, nodes, homes, timeout, persistence).await.map_err(|error| error.sentence)
 }
 
-/// As [`wait_for_service`], with the outcome of the last attempt. The attempts keep to `rate`, if each client then has
-/// [`ATTEMPTS_MIN`] of them.
+/// As [`wait_for_service`], with the outcome of the last attempt.
 pub(crate) async fn await_service(
     system: &dyn System,
     kind: OperationKind,
     nodes: &Arc<[Endpoint]>,
     homes: usize,
     timeout: Duration,
-    limit: Duration,
-    rate: Option<f64>,
+    Persistence { limit, rate, usual }: Persistence<'_>,
 ) -> Result<Duration, NotServed> {
     let paced = rate.map_or(0.0, |rate| homes as f64 / rate);
     let least_pause = Duration::from_secs_f64(paced.min(limit.as_secs_f64() / ATTEMPTS_MIN));
@@ -89,7 +101,7 @@ pub(crate) async fn await_service(
             let mut last = NotServed::default();
             let (mut patience, mut key) = (timeout, KEY);
             // A system that refuses most requests would seldom serve a write and a read in a row.
-            let mut has_written = false;
+            let (mut has_written, mut failures) = (false, 0);
             for attempt in 0.. {
                 let begun = Instant::now();
                 let (is_ready, took) = (client.prepare().await, begun.elapsed());
@@ -97,13 +109,14 @@ pub(crate) async fn await_service(
                 let left = (limit + starting).saturating_sub(start.elapsed());
                 // A request that is never answered must leave time for another one.
                 patience = if last.has_timed_out { (2 * patience).min(left / 2).max(timeout) } else { timeout };
-                let timeout = patience.min(left.max(PAUSE));
+                let timeout = if left.is_zero() { timeout } else { patience.min(left.max(PAUSE)) };
                 let mut left = operations(kind, key, attempt * concurrency + process);
                 left.drain(..usize::from(has_written));
                 let count = left.len();
                 match serves(&mut *client, &mut left, timeout).await {
                     Ok(()) => drop(success.send(start.elapsed().saturating_sub(starting))),
                     Err(error) => {
+                        failures = if left.len() < count && !has_written { 1 } else { failures + 1 };
                         has_written = (has_written || left.len() < count) && error.outcome != Some(Outcome::Ok);
                         // The error of a client program does not say whether the key was the reason.
                         if !client.moves_on() && !error.has_timed_out && !has_written {
@@ -117,11 +130,12 @@ pub(crate) async fn await_service(
                 }
                 // A start that has failed would take as long again.
                 let next = start.elapsed() + if is_ready { Duration::ZERO } else { took };
-                if next >= limit + starting {
+                if next >= limit + starting && !usual.is_some_and(|usual| usual.explain(failures, &last.error)) {
                     break;
                 }
                 // The attempts before the limit stay close together, so that a late recovery still counts.
-                let pause = (start.elapsed() / 10).min((limit + starting - next) / 4).clamp(PAUSE, PAUSE_MAX);
+                let pause =
+                    (start.elapsed() / 10).min((limit + starting).saturating_sub(next) / 4).clamp(PAUSE, PAUSE_MAX);
                 sleep(pause.max(least_pause)).await;
             }
             last
@@ -149,6 +163,7 @@ async fn serves(client: &mut dyn Client, operations: &mut Vec<Invocation>, timeo
         let has_timed_out = error.starts_with(TIMEOUT);
         return Err(NotServed {
             sentence: format!("{node}: {error}"),
+            error,
             outcome: Some(completion.outcome),
             has_timed_out,
         });

@@ -4,7 +4,7 @@ use crate::{
     client::{Endpoint, OperationKind},
     cluster::Cluster,
     runner::{
-        recovery::service::{KEY, NotServed, PLAIN_KEY, await_service},
+        recovery::service::{KEY, NotServed, PLAIN_KEY, Persistence, await_service},
         workload::actors::kind_of,
     },
     span::Span,
@@ -34,7 +34,8 @@ pub async fn await_cluster(cluster: &Cluster, kind: OperationKind) -> Result<(),
         let timeout = Duration::from_millis(cluster.test().operation_timeout_ms);
         let nodes: Arc<[Endpoint]> = cluster.client_endpoints().into();
         let homes = nodes.iter().filter(|node| cluster.nodes().contains(&node.name)).count();
-        let served = await_service(system, kind, &nodes, homes, timeout, limit, cluster.test().limited_rate()).await;
+        let persistence = Persistence { limit, rate: cluster.test().limited_rate(), usual: None };
+        let served = await_service(system, kind, &nodes, homes, timeout, persistence).await;
         let sentence = |NotServed { sentence: error, has_timed_out, .. }| {
             let option = if has_timed_out { "--operation-timeout" } else { "--recovery" };
             let key = if cluster.profile().has_user_probes {

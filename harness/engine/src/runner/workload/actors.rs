@@ -16,7 +16,7 @@ use crate::{
     },
     store::RunDir,
     test::Test,
-    verdict::{End, Gap, Judged, RecoveryFailure, Trouble},
+    verdict::{End, Gap, Judged, RecoveryFailure, Retry, Trouble},
 };
 use std::{collections::BTreeMap, convert::Infallible, future::pending, io, sync::Arc};
 use tokio::sync::watch::Receiver;
@@ -174,5 +174,7 @@ pub(crate) struct Core {
 #[derive(Default)]
 pub(crate) struct Unfinished {
     pub failures: Vec<RecoveryFailure>,
+    /// The checks that the system has not served in the time for recovery.
+    pub retries: Vec<Retry>,
     pub gaps: Vec<Gap>,
 }

@@ -143,6 +143,7 @@ impl ClientActors<'_> {
         let read = comeback::read_finally(cluster, &clients, &leaders, (&reads, next_process), interrupt).await;
         let shortfalls = read.map_err(|error| RunError::of_clients(run, error))?;
         let remark = |sentence| Gap::remark(GapKind::Operations, sentence, false);
-        Ok(Unfinished { failures: shortfalls.failures, gaps: shortfalls.remarks.into_iter().map(remark).collect() })
+        let gaps = shortfalls.remarks.into_iter().map(remark).collect();
+        Ok(Unfinished { failures: shortfalls.failures, retries: Vec::new(), gaps })
     }
 }

@@ -53,6 +53,11 @@ pub(crate) fn after_line(message: &str, line: &str) -> String {
     format!("{message} [{LINE_BEFORE}{}]", line.replace('*', ""))
 }
 
+/// Returns the two arguments of [`after_line`].
+pub(super) fn split_at_line(text: &str) -> Option<(&str, &str)> {
+    text.strip_suffix(']')?.split_once(&format!(" [{LINE_BEFORE}"))
+}
+
 /// Returns the line that the history has in place of the output of a command whose child has crashed.
 pub fn line_of_crashed_child(program: &str, signal: Signal) -> String {
     format!("{program}{DIED}{signal}")
@@ -77,7 +82,7 @@ pub(super) fn without_lines(message: &str) -> impl Iterator<Item = &str> {
     starts.filter(|(_, rest)| rest[2..].starts_with(LINE_BEFORE) && rest.ends_with(']')).map(|(start, _)| start)
 }
 
-pub(super) fn before_brackets(message: &str) -> Option<&str> {
+pub(crate) fn before_brackets(message: &str) -> Option<&str> {
     let message = message.strip_suffix(']')?;
     [STATEMENT, SIGNAL, LINE_BEFORE].iter().find_map(|start| Some(message.split_once(&format!(" [{start}"))?.0))
 }

@@ -107,12 +107,20 @@ impl Entry {
         };
         let has_kind = self.identity.as_ref().is_some_and(|identity| observed.is_of(identity, &nemeses))
             || self.fields().is_empty() && observed.is_of_kind(&self.kind, &nemeses);
-        has_kind
+        let has_symptom = self.symptoms.as_ref().is_none_or(|all| all.iter().any(|name| matches(name, symptom)));
+        ((has_kind && has_symptom) || self.covers_late_command(observed, &nemeses))
             && !observed.identity.is_overflow()
             && self.features.iter().all(|name| features.contains(name))
             && !self.identity.as_ref().is_some_and(|identity| may_be_worse(&observed.identity, identity))
             && self.variant.as_ref().is_none_or(|name| matches(name, observed.variant.as_deref().unwrap_or_default()))
-            && self.symptoms.as_ref().is_none_or(|all| all.iter().any(|name| matches(name, symptom)))
+    }
+
+    /// Earlier versions took an expected error after the time for recovery for a violation, and wrote its entry so.
+    fn covers_late_command(&self, observed: &Observed, nemeses: &BTreeSet<String>) -> bool {
+        let (Some(own), Some(named)) = (&self.identity, &self.command) else { return false };
+        let Some(earlier) = observed.identity.as_failed_command() else { return false };
+        let is_named = matches!(&earlier, Identity::Command { command, .. } if matches(named, command));
+        is_named && own.covers(&earlier) && observed.signature.had(nemeses)
     }
 
     fn covers_any_of(&self, finding: &Finding) -> bool {

@@ -2,7 +2,7 @@
 
 use super::{
     Calm,
-    conflicts::Changes,
+    conflicts::{Aborts, Changes},
     series::{Answer, Failure, Series, Try, failures},
 };
 use crate::{
@@ -33,6 +33,7 @@ pub(crate) struct Kinds {
     conditional: &'static [&'static str],
     /// The final reads have shown that the condition of this one holds, so it must not be refused for ever.
     due: Option<&'static str>,
+    aborts: Aborts,
 }
 
 /// The part that one kind has had in the workload.
@@ -64,8 +65,9 @@ impl Kinds {
         conditional: &'static [&'static str],
         due: Option<&'static str>,
     ) -> Kinds {
-        let mut all = Kinds { kinds: BTreeMap::new(), conditional, due };
         let (first_fault, last_heal) = (calm.first_fault(), calm.last_heal());
+        let aborts = Aborts::of(&workload[..workload.partition_point(|operation| operation.call_time < first_fault)]);
+        let mut all = Kinds { kinds: BTreeMap::new(), conditional, due, aborts };
         let changes = Changes::of(&workload[workload.partition_point(|operation| operation.call_time < last_heal)..]);
         for operation in workload.iter().filter(|operation| operation.end_time.is_some()) {
             let attempt = all.try_of(operation, &changes, calm);
@@ -100,7 +102,7 @@ impl Kinds {
             let failure = match error {
                 TIMEOUT if ended - begun < calm.recovery => Failure::Impatience,
                 TIMEOUT => Failure::Silence,
-                _ => changes.classify(operation),
+                _ => changes.classify(operation, &self.aborts),
             };
             Answer::Failure(failure, error.into())
         } else if operation.outcome != Outcome::Ok && self.conditional.contains(&&*operation.f) {

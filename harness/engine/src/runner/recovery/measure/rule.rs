@@ -7,6 +7,7 @@
 
 use super::{
     Calm,
+    conflicts::CONFLICT_SHARE,
     series::{Answer, Failure, Series, Try, failures},
 };
 use crate::verdict::{Retry, RetryOutcome, Sample};
@@ -27,8 +28,6 @@ const REFUSALS_MIN: usize = 50;
 /// A sample ends with so many tries, or with the second number if they have all failed.
 const SAMPLE: u32 = 200;
 const SAMPLE_OF_FAILURES: u32 = 20;
-/// The other party of a conflict may fail, too, so not each one is recognised.
-const CONFLICT_SHARE: f64 = 0.9;
 /// A sample also ends after this many times the time for recovery.
 const OVERTIME: u64 = 4;
 
@@ -142,17 +141,15 @@ impl<'a> Judge<'a> {
 
     /// Returns whether nearly all late failures may be conflicts. Those of a broken service also come at other times.
     fn has_only_conflicts(&self) -> bool {
-        let Sample { before, late } = self.counts();
+        let late = self.counts().late;
         let count = |failure| {
             let tries = self.after_faults().iter().filter(|attempt| self.is_late(attempt));
             tries.filter(|attempt| attempt.failure() == Some(failure)).count()
         };
-        // Clients that mostly abort each other without faults can get into a state in which none of them succeeds.
-        let conflicts = match 2 * before.shown > before.trials {
-            true => count(Failure::Conflict) + count(Failure::Collision),
-            false if late.shown < late.trials => count(Failure::Conflict),
-            false => 0,
-        };
+        let mut conflicts = count(Failure::Collision);
+        if late.shown < late.trials {
+            conflicts += count(Failure::Conflict);
+        }
         conflicts as f64 >= CONFLICT_SHARE * f64::from(late.shown)
     }
 

@@ -44,7 +44,7 @@ pub(crate) enum Failure {
     Error,
     /// The same, while another client has changed one of its keys.
     Conflict,
-    /// The same, but the other client has not succeeded either.
+    /// The same, in a system whose clients mostly abort each other even without faults. The other one need not have succeeded.
     Collision,
     /// A client has given up sooner than the time for recovery, so the system may only be slow.
     Impatience,

@@ -116,11 +116,11 @@ fn a_client_that_gives_up_early_accuses_no_slow_service() {
 }
 
 #[test]
-fn only_clients_that_mostly_abort_each_other_before_the_faults_may_always_do_so_afterwards() {
+fn only_clients_that_abort_each_other_may_all_fail() {
     for (share_before, failure, outcome) in [
         (0.8, Failure::Collision, RetryOutcome::Contended),
         (0.8, Failure::Error, RetryOutcome::Failed),
-        (0.1, Failure::Collision, RetryOutcome::Failed),
+        (0.8, Failure::Conflict, RetryOutcome::Failed),
     ] {
         let test = Test { seed: 1, rate: 100, fault: 8 * SECOND, failure };
         let (retry, _) = test.run(|since| if since.is_some() { 1.0 } else { share_before }, false);

@@ -15,7 +15,7 @@ use crate::{
     test::{CommandKind, Commands, Test},
     verdict::{Gap, Harm, Judged, Topic, Trouble},
 };
-use std::{collections::BTreeSet, convert::Infallible, io};
+use std::{collections::BTreeSet, convert::Infallible, io, mem};
 
 impl ActorKind for Commands {
     fn create<'a>(&'a self, setting: Setting<'a>) -> Result<Box<dyn Actors + 'a>, RunError> {
@@ -96,11 +96,13 @@ impl Actors for CommandRunner<'_> {
             let (mut process, last) = (next_process, self.last_commands());
             self.run_each(&last, clients, &mut process, &core.names).await.map_err(|error| self.run_error(error))?;
             let failures = exits::hangs(&lock(&self.state).ends);
+            let retries = mem::take(&mut lock(&self.state).tries.unserved_checks);
             let gaps = Vec::from_iter(self.await_children().await);
-            if let Some(walk) = self.cluster.test().walk.as_ref().filter(|_| failures.is_empty()) {
+            let has_recovered = failures.is_empty() && retries.is_empty();
+            if let Some(walk) = self.cluster.test().walk.as_ref().filter(|_| has_recovered) {
                 self.walk(walk, clients, &mut process).await.map_err(|error| self.run_error(error))?;
             }
-            Ok(Unfinished { failures, gaps })
+            Ok(Unfinished { failures, retries, gaps })
         })
     }
 

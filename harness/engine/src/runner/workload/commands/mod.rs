@@ -2,6 +2,7 @@
 //! after the exit code 0, `info` if a rule of the verdict excuses another end or if the command hangs, and `fail` otherwise.
 
 mod actors;
+mod checks;
 mod console;
 mod ending;
 mod errors;
@@ -33,9 +34,9 @@ use crate::{
     points::Recorder,
     runner::Clients,
     seed,
-    system::{CommandRules, Endings},
+    system::CommandRules,
     test::{
-        CommandKind::{self, Anytime, Eventually, Finally, First, Singleton},
+        CommandKind::{self, Finally, First, Singleton},
         Commands,
     },
     verdict::{End, Gap, Topic},
@@ -304,53 +305,6 @@ impl<'a> CommandRunner<'a> {
             reason = self.timeout() => reason,
             () = sooner => Cut::Recovery(recovery),
         }
-    }
-
-    /// Returns the commands of these kinds that a run has at its end.
-    fn endings(&self, kinds: &[CommandKind]) -> Vec<&'a str> {
-        let seed = self.cluster.activity.branch_seed.get().copied().unwrap_or(self.cluster.test().seed);
-        match self.rules.endings {
-            Endings::One => Vec::from_iter(self.commands.one_of(kinds, seed)),
-            Endings::All => kinds.iter().flat_map(|kind| self.commands.of(&[*kind])).collect(),
-        }
-    }
-
-    /// Returns the commands that run after the faults.
-    fn last_commands(&self) -> Vec<&'a str> {
-        let kinds: &[CommandKind] =
-            if lock(&self.state).has_unfinished { &[Eventually] } else { &[Finally, Eventually] };
-        let mut checks = self.endings(kinds);
-        if self.cluster.activity.are_commands_stopped.load(Relaxed) {
-            checks.splice(0..0, self.commands.of(&[Anytime]));
-        }
-        self.with_creation(checks)
-    }
-
-    /// Runs commands one by one at the healed nodes. Returns false if one of them did not end in time.
-    async fn run_each(
-        &self,
-        names: &[&str],
-        clients: &Clients,
-        process: &mut ProcessId,
-        healed: &[String],
-    ) -> io::Result<bool> {
-        for &name in names {
-            let place = &self.places[name];
-            let copies = if place.is_on_node && self.rules.endings == Endings::All { usize::MAX } else { 1 };
-            for node in place.nodes.iter().filter(|node| healed.contains(node)).take(copies) {
-                let (Some(started), begun) = (self.start(name, node)?, self.cluster.now()) else { continue };
-                let event =
-                    self.perform(clients, *process, started, Box::pin(unless(self.interrupt, self.timeout()))).await?;
-                if event.kind == EventType::Info {
-                    let is_late = self.cluster.now() - begun >= self.rules.timeout;
-                    if is_late || *self.interrupt.borrow() {
-                        return Ok(!is_late);
-                    }
-                    *process += 1;
-                }
-            }
-        }
-        Ok(true)
     }
 
     /// Waits a moment for the processes that commands have left behind. Returns a remark if some still run.

@@ -259,8 +259,9 @@ impl Started<'_> {
 
     /// After a fault, an expected error is no sign of wrong data. The measure of recovery judges whether it comes too late.
     fn may_have_errors(&self) -> bool {
-        runs_under_faults(&self.name)
-            && (self.runner.has_had_faults() || self.runner.follows_checks())
+        let is_exposed =
+            runs_under_faults(&self.name) && (self.runner.has_had_faults() || self.runner.follows_checks());
+        (is_exposed || self.runner.may_check_too_early(&self.name))
             && !self.runner.cluster.system().spec().expected_errors.is_empty()
     }
 }

@@ -14,7 +14,7 @@ use crate::{
         Ability,
         CommandKind::{self, Anytime, Eventually, Finally, Parallel, Serial},
     },
-    verdict::{Gap, Manner, Rule, Topic, Weight},
+    verdict::{Gap, Manner, Retry, Rule, Topic, Weight},
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -32,6 +32,10 @@ pub(super) struct Tries {
     pub endless: BTreeSet<String>,
     /// The first error of each command that would be a violation, if the final checks could not have caused it.
     unexpected: BTreeMap<Ability, String>,
+    /// The expected error with which one of the last checks has just failed.
+    pub error_of_check: Option<String>,
+    /// The last checks that have had such errors for the whole time for recovery.
+    pub unserved_checks: Vec<Retry>,
 }
 
 impl Tries {
@@ -105,7 +109,7 @@ fn mark_delays(tries: &mut [Try], calm: &Calm) {
 }
 
 impl Started<'_> {
-    fn ability(&self, test: Option<&str>) -> Ability {
+    pub(super) fn ability(&self, test: Option<&str>) -> Ability {
         let node = self.place.is_on_node.then(|| self.node.to_owned());
         Ability::Command { name: self.name.clone(), test: test.map(str::to_owned), node }
     }
@@ -136,6 +140,9 @@ impl Started<'_> {
             let error = said.lines().next().unwrap_or(status);
             if facts.excuse() == Some(Rule::Retried) && self.runner.has_had_faults() {
                 state.tries.unexpected.entry(self.ability(None)).or_insert_with(|| error.to_owned());
+            }
+            if facts.is_expected() && CommandKind::is(&self.name, &[Finally, Eventually]) {
+                state.tries.error_of_check = Some(error.to_owned());
             }
             state.tries.note(self, None, Answer::Failure(Failure::Forbidden, error.into()));
         } else {

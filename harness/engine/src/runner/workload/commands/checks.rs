@@ -1,0 +1,106 @@
+//! Runs the commands that check the system after the faults.
+//!
+//! Ready nodes need not serve yet. So a check that fails only with expected errors is repeated for the time for recovery.
+
+use super::{CommandRunner, unless};
+use crate::{
+    history::{EventType, ProcessId},
+    lock,
+    runner::Clients,
+    system::Endings,
+    test::CommandKind::{self, Anytime, Eventually, Finally},
+    verdict::{Retry, RetryOutcome},
+};
+use std::{io, sync::atomic::Ordering::Relaxed, time::Duration};
+
+/// The pause before a check is repeated is this part of the time for recovery.
+const PAUSE_PARTS: u32 = 10;
+
+impl<'a> CommandRunner<'a> {
+    /// Returns the commands of these kinds that a run has at its end.
+    pub(super) fn endings(&self, kinds: &[CommandKind]) -> Vec<&'a str> {
+        let seed = self.cluster.activity.branch_seed.get().copied().unwrap_or(self.cluster.test().seed);
+        match self.rules.endings {
+            Endings::One => Vec::from_iter(self.commands.one_of(kinds, seed)),
+            Endings::All => kinds.iter().flat_map(|kind| self.commands.of(&[*kind])).collect(),
+        }
+    }
+
+    /// Returns the commands that run after the faults.
+    pub(super) fn last_commands(&self) -> Vec<&'a str> {
+        let kinds: &[CommandKind] =
+            if lock(&self.state).has_unfinished { &[Eventually] } else { &[Finally, Eventually] };
+        let mut checks = self.endings(kinds);
+        if self.cluster.activity.are_commands_stopped.load(Relaxed) {
+            checks.splice(0..0, self.commands.of(&[Anytime]));
+        }
+        self.with_creation(checks)
+    }
+
+    /// Returns whether a command is a last check that may have begun before the system has recovered. Without a server,
+    /// nothing recovers with time.
+    pub(super) fn may_check_too_early(&self, name: &str) -> bool {
+        CommandKind::is(name, &[Finally, Eventually])
+            && self.has_had_faults()
+            && self.cluster.profile().has_server
+            && !lock(&self.state).is_walking
+    }
+
+    /// Runs commands one by one at the healed nodes. Returns false if one of them did not end in time.
+    pub(super) async fn run_each(
+        &self,
+        names: &[&str],
+        clients: &Clients,
+        process: &mut ProcessId,
+        healed: &[String],
+    ) -> io::Result<bool> {
+        for &name in names {
+            let place = &self.places[name];
+            let copies = if place.is_on_node && self.rules.endings == Endings::All { usize::MAX } else { 1 };
+            for node in place.nodes.iter().filter(|node| healed.contains(node)).take(copies) {
+                if !self.run_until_served(name, node, clients, process).await? {
+                    return Ok(false);
+                }
+                if *self.interrupt.borrow() {
+                    return Ok(true);
+                }
+            }
+        }
+        Ok(true)
+    }
+
+    /// Returns false if the command did not end in time.
+    async fn run_until_served(
+        &self,
+        name: &str,
+        node: &str,
+        clients: &Clients,
+        process: &mut ProcessId,
+    ) -> io::Result<bool> {
+        let recovery = Duration::from_millis(self.cluster.test().recovery_ms);
+        let first_start = self.cluster.now();
+        while let Some(started) = self.start(name, node)? {
+            let (ability, begun) = (started.ability(None), self.cluster.now());
+            let cut = Box::pin(unless(self.interrupt, self.timeout()));
+            let event = self.perform(clients, *process, started, cut).await?;
+            if event.kind != EventType::Info {
+                break;
+            }
+            if self.cluster.now() - begun >= self.rules.timeout {
+                return Ok(false);
+            }
+            *process += 1;
+            let Some(error) = lock(&self.state).tries.error_of_check.take() else { break };
+            if *self.interrupt.borrow() {
+                break;
+            }
+            if begun - first_start >= recovery {
+                let retry = Retry { time: Some(event.time), ..Retry::new(ability, RetryOutcome::Failed, error) };
+                lock(&self.state).tries.unserved_checks.push(retry);
+                break;
+            }
+            self.cluster.sleep(recovery / PAUSE_PARTS).await;
+        }
+        Ok(true)
+    }
+}
