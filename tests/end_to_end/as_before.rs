@@ -212,8 +212,25 @@ node = { command = ['sh', '-c', 'mkdir /tmp/{name} || date +%s >/tmp/again; exec
     let said = simulate(service("[ $since -gt 9 ] || { echo busy; exit 1; }"), 0, 3);
     assert!(said.contains("eventually_a did not work again in the time for recovery: busy"), "{said}");
     simulate(service("[ $since -gt 2 ] || { echo the sum is wrong; exit 1; }"), 0, 1);
+    simulate(
+        service("[ $since -gt 9 ] || { echo busy; exit 1; }; [ $since -gt 999 ] || { echo a loss; exit 1; }"),
+        0,
+        1,
+    );
     let said = simulate(service("echo busy; exit 1"), 0, 1);
     assert!(said.contains("without faults"), "{said}");
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_slow_check_may_hide_a_late_recovery_and_gets_a_note() {
+    let (system, options) = after_restart(
+        "[ ! -e /tmp/again ] || [ -e /tmp/checked ] || { echo busy; exit 1; }",
+        "sleep 9; : >/tmp/checked",
+    );
+    let system = system.replace("system.toml", "node = ", "commands.expected = ['busy']\nnode = ");
+    let said = simulate((system, options), 1, 0);
+    assert!(said.contains("serial_driver_a may have needed more than 4s"), "{said}");
 }
 
 #[test]
@@ -318,6 +335,33 @@ serve(through_n1(keep))"
 
 #[test]
 #[ignore = "needs a sandbox and Python"]
+fn a_queue_that_mostly_answers_empty_or_refuses_acknowledgements_loses_nothing() {
+    let server = "import random
+queues = {}
+def keep(it):
+    queue = queues.setdefault(it['key'], [])
+    if it['type'] in ['enqueue', 'submit']:
+        queue.append(it['value'])
+    elif it['type'] == 'dequeue':
+        return {'value': queue.pop(0) if queue and random.random() < 0.02 else None}
+    elif it['type'] == 'take':
+        queue[:] = queue[1:] + queue[:1]
+        return {'value': queue[-1] if queue else None}
+    elif random.random() < 0.85:
+        return error(14, 'busy')
+    elif it['value'] in queue:
+        queue.remove(it['value'])
+    return {}
+serve(keep)";
+    let operations = r#""enqueue", "dequeue", "submit", "take", "ack""#;
+    let broker = SmallSystem::new(server).replace("system.toml", r#""read", "write", "cas", "add""#, operations);
+    let options = "--nemesis none --recovery 1s --rate 20";
+    broker.simulate(&format!("{options} --time-limit 1s --workload queue --consistency at-least-once"), 0);
+    broker.simulate(&format!("{options} --time-limit 10s --workload jobs"), 0);
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
 fn items_that_come_one_by_one_are_late_unless_they_do_so_without_faults_too() {
     let broker = |is_slow: &str| {
         let server = format!(
@@ -345,7 +389,7 @@ serve(through_n1(keep))"
     let said = broker("os.path.exists('/tmp/again')").simulate(options, 3);
     assert!(said.contains("although items were waiting"), "{said}");
     let said = broker("time.time() > begun + 3").simulate(options, 0);
-    assert!(said.contains("no better without faults"), "{said}");
+    assert!(said.contains("slow without faults, too"), "{said}");
 }
 
 #[test]

@@ -11,6 +11,9 @@ const COPIES_MAX: usize = 3;
 const REQUESTS_MIN: usize = 4;
 /// Such a queue may answer "empty" four times in five, and still hardly ever so many times in a row.
 const EMPTY_ANSWERS_MIN: usize = 64;
+/// If a queue gives more empty answers between its items, it gets so many times their median, up to a limit.
+const MEDIANS: usize = 20;
+const EMPTY_ANSWERS_MAX: usize = 2000;
 
 /// All times are in ns.
 #[derive(Default)]
@@ -23,6 +26,23 @@ pub(super) struct Drain {
     final_deliveries: Vec<u64>,
     /// How long a hidden item may take to come again; `None` if no item has come twice.
     redelivery: Option<u64>,
+}
+
+#[derive(Clone, Copy, Default)]
+pub(super) struct EmptyAnswers {
+    /// Their median number before a delivery.
+    usual: usize,
+    /// Their number since the last delivery.
+    since_last: usize,
+}
+
+impl EmptyAnswers {
+    /// Returns the number of further requests that make sure of a loss. A queue may have delivered nothing yet, so all queues
+    /// show what is usual.
+    pub fn confirmations(self, all: impl Iterator<Item = EmptyAnswers>) -> usize {
+        let usual = all.map(|queue| queue.usual).max().unwrap_or_default();
+        (MEDIANS * usual).clamp(EMPTY_ANSWERS_MIN, EMPTY_ANSWERS_MAX).saturating_sub(self.since_last)
+    }
 }
 
 impl Drain {
@@ -72,9 +92,21 @@ impl Drain {
         REQUESTS_MIN + recent.min(self.progress as usize)
     }
 
-    /// Returns the number of further requests that make sure of a loss, given the starts of the queue's empty answers.
-    pub fn confirmations(&self, empty_answers: impl Iterator<Item = u64>) -> usize {
-        EMPTY_ANSWERS_MIN.saturating_sub(empty_answers.filter(|start| *start >= self.last_delivery).count())
+    /// Takes the starts of the queue's empty answers in the final reads.
+    pub fn empty_answers(&self, empty_answers: impl Iterator<Item = u64>) -> EmptyAnswers {
+        let mut deliveries = self.final_deliveries.clone();
+        deliveries.sort_unstable();
+        let (mut before_each, mut since_last) = (vec![0; deliveries.len()], 0);
+        for start in empty_answers {
+            if start >= self.last_delivery {
+                since_last += 1;
+            } else if let Some(count) = before_each.get_mut(deliveries.partition_point(|time| *time < start)) {
+                *count += 1;
+            }
+        }
+        before_each.sort_unstable();
+        let usual = before_each.get(before_each.len().saturating_sub(1) / 2).copied().unwrap_or_default();
+        EmptyAnswers { usual, since_last }
     }
 
     /// Describes a queue that has not drained. `due` is the number of its items that no client has finished.

@@ -9,7 +9,11 @@
 //! A delivery is a job, or `[job, receipt]`. A queue hides a job for some time after each delivery, and perhaps the jobs
 //! behind it. So a job is lost only if its queue is empty although it has had the time for recovery to deliver it again.
 
-use super::{Patience, drain::Drain, patience::LastProgress};
+use super::{
+    Patience,
+    drain::{Drain, EmptyAnswers},
+    patience::LastProgress,
+};
 use crate::{
     Backlog, Budget, CheckResult, Checker, OnPrefix, Record, Remark, Rounds, Violation, WitnessOperation,
     history::{Invocation, Operation, Outcome},
@@ -139,6 +143,11 @@ impl<'a> Queue<'a> {
         Drain::of(self.jobs.iter().map(|job| job.takes.as_slice()), ending)
     }
 
+    fn empty_answers(&self, ending: Ending) -> EmptyAnswers {
+        let empties = self.operations.iter().filter(|it| is_empty(it) && ending.is_final(it));
+        self.drain(ending).empty_answers(empties.map(|empty| empty.call_time))
+    }
+
     fn take(&self) -> Invocation {
         Invocation::new("take", json!([self.operations[0].input[0], null]))
     }
@@ -211,14 +220,13 @@ impl Checker for Jobs {
         let (ending, mut takes) = (self.ending(record), Vec::new());
         let queues = Jobs::queues(record).unwrap_or_default();
         let progress = self.last_progress(&queues, ending);
-        for queue in queues {
+        for queue in &queues {
             let take = queue.take();
-            if self.loss(&queue, record, ending, progress).is_some() {
-                let empties = queue.operations.iter().filter(|it| is_empty(it) && ending.is_final(it));
-                let count = queue.drain(ending).confirmations(empties.map(|empty| empty.call_time));
+            if self.loss(queue, record, ending, progress).is_some() {
+                let count = queue.empty_answers(ending).confirmations(queues.iter().map(|it| it.empty_answers(ending)));
                 takes.extend(std::iter::repeat_n(take.clone(), count));
             }
-            if !self.is_open(&queue, record, ending, progress) {
+            if !self.is_open(queue, record, ending, progress) {
                 continue;
             }
             // Jobs whose `submit` or `ack` had an unknown outcome may come first.

@@ -9,7 +9,10 @@ use crate::{
     Backlog, Budget, CheckResult, Checker, FifoQueue, OnPrefix, Record, Rounds, Violation, Witness, WitnessOperation,
     history::{Invocation, Operation},
     impossible::impossible_value,
-    invariants::{drain::Drain, patience::LastProgress},
+    invariants::{
+        drain::{Drain, EmptyAnswers},
+        patience::LastProgress,
+    },
     promise::Ending,
     text::{named, time},
     values::other_form,
@@ -52,6 +55,13 @@ impl<'a> Queue<'a> {
     fn drain(&self, ending: Ending) -> Drain {
         let enqueued = self.elements.iter().filter(|element| element.attempts > 0);
         Drain::of(enqueued.map(|element| element.taken.as_slice()), ending)
+    }
+
+    fn empty_answers(&self, record: &Record, ending: Ending) -> EmptyAnswers {
+        let Some(empty) = self.emptied else { return EmptyAnswers::default() };
+        let is_alike = |it: &&Operation| it.input == empty.input && it.output == empty.output;
+        let empties = record.operations.iter().filter(|it| ending.is_final(it)).filter(is_alike);
+        self.drain(ending).empty_answers(empties.map(|empty| empty.call_time))
     }
 
     /// Returns whether the queue has neither drained nor lost an element.
@@ -168,12 +178,11 @@ impl Checker for AtLeastOnce {
         let (ending, mut dequeues) = (self.ending(record), Vec::new());
         let queues = queues(&record.operations).unwrap_or_default();
         let progress = self.last_progress(&queues, ending);
-        for (key, queue) in queues {
+        for (key, queue) in &queues {
             let dequeue = Invocation::new("dequeue", json!([key, null]));
-            if let Fate::Lost(empty) = queue.fate(ending, progress) {
-                let is_alike = |it: &&Operation| it.input == empty.input && it.output == empty.output;
-                let empties = record.operations.iter().filter(|it| ending.is_final(it)).filter(is_alike);
-                let count = queue.drain(ending).confirmations(empties.map(|empty| empty.call_time));
+            if let Fate::Lost(_) = queue.fate(ending, progress) {
+                let all = queues.values().map(|queue| queue.empty_answers(record, ending));
+                let count = queue.empty_answers(record, ending).confirmations(all);
                 dequeues.extend(std::iter::repeat_n(dequeue.clone(), count));
             }
             if !queue.is_open(ending, progress) {

@@ -8,13 +8,14 @@ use crate::{
         Violation, assertions, judge::is_gate, objects::WrongAnswer, property::Property, raft_messages, raft_safety,
     },
     crash::{self, Report},
-    mask::{masked, without_statuses},
+    mask::{http_status, masked, without_statuses},
     pattern::matches,
     symptom::RECOVERY,
+    test::HEALTH,
 };
 use notation::{
     CommandFailure, SIGNAL, STATEMENT, after_line, before_brackets, is_short_form, lacks_cause, split_at_line,
-    without_lines,
+    with_status, without_lines,
 };
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -111,6 +112,12 @@ impl Identity {
         Report::at(lines, 0).map_or_else(|| Identity::ForbiddenLine { line: masked(&lines[0]) }, Identity::of_report)
     }
 
+    /// Returns the identity of a health check that keeps failing with this error.
+    #[doc(hidden)]
+    pub fn of_health(property: &str, error: &str) -> Identity {
+        Identity::Property { checker: HEALTH.to_owned(), property: with_status(property, http_status(error)) }
+    }
+
     pub fn of_own_check(messages: &[String]) -> Identity {
         let messages = BTreeSet::from_iter(messages.iter().map(|line| masked(line)));
         Identity::OwnCheck { message: Vec::from_iter(messages).join("; ") }
@@ -186,10 +193,11 @@ impl Identity {
                 }
             }
             (Property { checker, property }, Property { checker: finder, property: violated }) => {
-                // A failure of recovery whose cause is unknown may have any cause.
-                let has_subject = before_brackets(violated).is_some_and(|subject| matches(property, subject))
-                    || before_brackets(property).is_some_and(|subject| subject == violated);
-                matches(checker, finder) && (matches(property, violated) || (finder == RECOVERY && has_subject))
+                // Stored entries name a request or a health check without its error.
+                let may_lack_error = finder == HEALTH || (finder == RECOVERY && !other.was_outage());
+                let subject = before_brackets(violated).filter(|_| may_lack_error);
+                let has_property = matches(property, violated) || subject.is_some_and(|it| matches(property, it));
+                matches(checker, finder) && has_property
             }
             (
                 Identity::WrongAnswer { class: WrongAnswer::Lost | WrongAnswer::Stale },

@@ -6,6 +6,9 @@ use super::{
 use crate::{mask::masked, statistics::Rate, test::Ability};
 use serde::{Deserialize, Serialize};
 
+/// The size of a backlog depends on chance. So queues are late only if they need this many times as long as in a control run.
+const DRAIN_FACTOR: u64 = 3;
+
 /// How one kind of request has done after the faults.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Retry {
@@ -22,6 +25,9 @@ pub struct Retry {
     /// Whether a try has taken longer than the time for recovery. For a suspect without a sample, that is its only failure.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_slow: bool,
+    /// How long the queues have needed to give out their last item, in ns.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub drain_ns: Option<u64>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -34,6 +40,8 @@ pub enum RetryOutcome {
     Suspect,
     /// It does no better in a control run.
     NotRepeatable,
+    /// The queues have been slow, but not much slower than in a control run.
+    SlowAnyway,
     /// It has failed more often than in a control run, but chance may explain that.
     Undecided,
     /// It has failed more often than before, but only beside changes of the same keys.
@@ -54,7 +62,7 @@ pub enum RetryOutcome {
 
 impl Retry {
     pub fn new(ability: Ability, outcome: RetryOutcome, error: impl Into<String>) -> Retry {
-        Retry { ability, outcome, error: error.into(), time: None, sample: None, is_slow: false }
+        Retry { ability, outcome, error: error.into(), time: None, sample: None, is_slow: false, drain_ns: None }
     }
 
     /// Returns the counts in words, if some late tries have succeeded.
@@ -73,6 +81,7 @@ impl Retry {
             RetryOutcome::Worked | RetryOutcome::Failed => return None,
             RetryOutcome::Suspect => (Weight::ProvesNothing, "no control run has shown whether it has to"),
             RetryOutcome::NotRepeatable => (Weight::Remark, "it does no better without faults"),
+            RetryOutcome::SlowAnyway => (Weight::Remark, "it is slow without faults, too"),
             RetryOutcome::Undecided => (Weight::Remark, "its tries are too few to rule out chance"),
             RetryOutcome::Contended => (Weight::Remark, "its failures may be conflicts between clients; lower --rate"),
             RetryOutcome::NotHealed => (Weight::Remark, "a fault was not undone"),
@@ -111,7 +120,12 @@ impl Retry {
     /// Returns this suspect as the retries of a control run decide it.
     fn decided_by(mut self, control: &[Retry]) -> Retry {
         let Some(own) = self.sample else {
-            self.outcome = match control.iter().find(|other| other.ability == self.ability) {
+            let other = control.iter().find(|other| other.ability == self.ability);
+            if let Some((own, usual)) = self.drain_ns.zip(other.and_then(|other| other.drain_ns)) {
+                let outcome = if own > DRAIN_FACTOR * usual { RetryOutcome::Failed } else { RetryOutcome::SlowAnyway };
+                return Retry { outcome, ..self };
+            }
+            self.outcome = match other {
                 Some(other) if self.is_slow && other.is_slow => RetryOutcome::Worked,
                 Some(other) if other.outcome == RetryOutcome::Worked => RetryOutcome::Failed,
                 Some(_) => RetryOutcome::NotRepeatable,
@@ -190,6 +204,17 @@ mod tests {
             evidence.decide_suspects(&suspects, &[Retry::new(test("a"), fails, ""), Retry::new(test("b"), second, "")]);
             let judgement = judge(&evidence);
             assert!(judgement.exit == exit && judgement.reason.contains(named), "{judgement:?}");
+        }
+    }
+
+    #[test]
+    fn a_slow_queue_is_late_only_if_it_is_much_faster_in_a_control_run() {
+        let with = |outcome, time| Retry { drain_ns: Some(time), ..Retry::new(Ability::Consumers, outcome, "") };
+        for (usual, outcome) in [(13, RetryOutcome::Failed), (60, RetryOutcome::SlowAnyway)] {
+            assert_eq!(
+                with(RetryOutcome::Suspect, 110).decided_by(&[with(RetryOutcome::Worked, usual)]).outcome,
+                outcome
+            );
         }
     }
 

@@ -2,7 +2,7 @@
 
 use super::{
     Accusation, Identity, Origin,
-    identity::notation::{after_line, before_brackets},
+    identity::notation::{before_brackets, with_status},
 };
 use crate::{mask::http_status, symptom::RECOVERY};
 
@@ -115,15 +115,13 @@ impl RecoveryFailure {
     }
 
     pub fn accusation(&self) -> Accusation {
-        let mut property = match (self.shortfall, &self.subject) {
+        let property = match (self.shortfall, &self.subject) {
             // Stored entries name only the operation or the command.
             (Shortfall::Worse, Some(subject)) => subject.clone(),
             (shortfall, Some(subject)) => format!("{}: {subject}", shortfall.name()),
             (shortfall, None) => shortfall.name().to_owned(),
         };
-        if let Some(status) = self.status {
-            property = after_line(&property, &format!("status {status}"));
-        }
+        let property = with_status(&property, self.status);
         let accusation = Accusation::not_recovered(self.sentence.clone());
         let identity = Identity::Property { checker: RECOVERY.to_owned(), property };
         Accusation { origin: Origin { identity, ..accusation.origin }, ..accusation }
@@ -167,12 +165,14 @@ mod tests {
     }
 
     #[test]
-    fn two_statuses_of_http_are_two_bugs_and_an_error_without_one_may_be_either() {
+    fn each_status_of_http_is_another_bug_and_a_stored_entry_is_any_of_them() {
         let with = |error| Shortfall::NotServing.failure(String::new()).with_error(error).accusation().origin.identity;
         let (broken, silent) = (with("status 500: pool 7 is empty"), with("timeout after 500 ms"));
         assert!(broken.covers(&with("error 13: HTTP Error 500: Internal Server Error")));
         assert!(!broken.covers(&with("status 502: Bad Gateway")));
-        assert!(broken.covers(&silent) && silent.covers(&broken) && Identity::Outage.covers(&broken));
+        assert!(!broken.covers(&silent) && !silent.covers(&broken) && Identity::Outage.covers(&broken));
+        let health = |error| Identity::of_health("Health of web", error);
+        assert!(!health("status 500").covers(&health("status 502")) && health("").covers(&health("status 502")));
     }
 
     #[test]

@@ -68,33 +68,30 @@ impl Recovery<'_> {
 
     /// `phases` are the times in which the old consumers and the final reads have emptied the queues, in ns.
     pub(super) fn judge_consumers(&mut self, drain: &Drain, phases: &[Range<u64>]) {
-        if !self.failures.is_empty() || self.run.is_interrupted() {
+        if self.run.workload.kind().data() != DataType::Queue || !self.failures.is_empty() || self.run.is_interrupted()
+        {
             return;
         }
-        match drain.doubt(&self.clients.history).or_else(|| self.late_items(phases)) {
-            Some(doubt) => self.progress.retries.push(doubt),
-            None if !drain.open.is_empty() => {
-                let queues = listed(&drain.open.keys().map(String::as_str).collect());
-                let sentence =
-                    format!("the consumers of the workload were not asked for items of {queues} after the faults");
-                self.progress.gaps.push(Gap::remark(GapKind::Operations, sentence, false));
-            }
-            None if self.run.test.abilities_to_repeat.contains(&Ability::Consumers) => {
-                self.progress.retries.push(Retry::new(Ability::Consumers, RetryOutcome::Worked, ""));
-            }
-            None => {}
+        let is_control = self.run.test.abilities_to_repeat.contains(&Ability::Consumers);
+        if let Some(doubt) = drain.doubt(&self.clients.history) {
+            return self.progress.retries.push(doubt);
         }
-    }
-
-    fn late_items(&self, phases: &[Range<u64>]) -> Option<Retry> {
-        let (test, faults) = (self.run.test, &self.progress.faults);
-        let is_control = test.abilities_to_repeat.contains(&Ability::Consumers);
+        if !drain.open.is_empty() {
+            let queues = listed(&drain.open.keys().map(String::as_str).collect());
+            let sentence =
+                format!("the consumers of the workload were not asked for items of {queues} after the faults");
+            self.progress.gaps.push(Gap::remark(GapKind::Operations, sentence, false));
+        }
+        let (faults, recovery) = (&self.progress.faults, self.run.test.recovery_ms * 1_000_000);
         let follows_faults = faults.iter().any(|fault| fault.healed.is_some()) && self.run.are_undone(faults);
-        let recovery = test.recovery_ms * 1_000_000;
-        if !(is_control || follows_faults) || phases.iter().all(|phase| phase.end - phase.start <= recovery) {
-            return None;
+        if is_control || (follows_faults && phases.iter().any(|phase| phase.end - phase.start > recovery)) {
+            let retry = late_items::judge(&self.clients.history.so_far(), phases, recovery);
+            if is_control {
+                self.progress.retries.push(Retry { outcome: RetryOutcome::Worked, ..retry });
+            } else if retry.outcome == RetryOutcome::Suspect {
+                self.progress.retries.push(retry);
+            }
         }
-        late_items::doubt(&self.clients.history.so_far(), phases, recovery, is_control)
     }
 }
 

@@ -192,7 +192,7 @@ impl<'a> FinalReads<'a> {
             let mut answer = self.perform(&mut *client, process, &read, timeout, stop).await?;
             if let Some(next) = self.clients.workload.after_final(&answer.0) {
                 sessions.count_start();
-                answer = self.perform(&mut *client, process, &next, timeout, stop).await?;
+                answer = self.insist(&mut *client, process, &next, timeout, stop).await?;
             }
             let (event, is_unavailable) = answer;
             let took = start.elapsed().saturating_sub(ChangeStream::wait_of(&read));
@@ -224,6 +224,27 @@ impl<'a> FinalReads<'a> {
         }
         lock(asking).session.clients.push((process, client));
         Ok(())
+    }
+
+    /// Repeats an operation while a usual error refuses it. Otherwise two operations would have to succeed in a row.
+    async fn insist(
+        &self,
+        client: &mut dyn Client,
+        process: ProcessId,
+        operation: &Invocation,
+        timeout: Duration,
+        stop: &watch::Receiver<bool>,
+    ) -> io::Result<(Event, bool)> {
+        let mut failures = 0;
+        loop {
+            let (event, is_unavailable) = self.perform(client, process, operation, timeout, stop).await?;
+            failures += 1;
+            let error = event.error.as_deref().unwrap_or_default();
+            if event.kind != EventType::Fail || *stop.borrow() || !self.usual.explain(failures, error) {
+                return Ok((event, is_unavailable));
+            }
+            sleep(PAUSE_STEP).await;
+        }
     }
 
     /// Returns the completion, and whether the node was unavailable.

@@ -18,7 +18,6 @@ use crate::{
     mask::plain,
     runner::{Clock, RunError, check::facts::Progress},
     span::Span,
-    test::HEALTH,
     verdict::{Gap, Identity, Judged, Origin, RetryOutcome, Shortfall, Topic},
     words::{plural, role_name},
 };
@@ -136,7 +135,7 @@ fn violation(unhealthy: &Unhealthy, cluster: &Cluster, clock: Clock) -> (Violati
         time: Some(clock.time(*since)),
         witness: Witness::None,
     };
-    let identity = Identity::Property { checker: HEALTH.to_owned(), property: violation.property.clone() };
+    let identity = Identity::of_health(&violation.property, error);
     (violation, Origin { said: error.clone(), ..Origin::new(identity, Some(node)) })
 }
 

@@ -12,47 +12,51 @@ use crate::{
 };
 use std::{collections::BTreeSet, ops::Range, time::Duration};
 
-/// A test is suspect if its clients have waited for this part of the time for recovery after its end. Any wait in the control
-/// run excuses it, so that chance does not decide about a queue that needs about the time for recovery.
+/// A test is suspect if its clients have waited for this part of the time for recovery after its end.
 const WAIT_PARTS: u64 = 2;
 
-/// The last item that came after the time for recovery, in ns.
+/// The last item of a phase in which clients did nothing but empty the queues. All times are in ns.
 #[derive(Clone, Copy, Default)]
-struct Lateness {
-    delivered_at: u64,
+struct LastItem {
+    /// The time from the start of the phase.
+    took: u64,
     /// How long the queues had given nothing until then, since the time for recovery was over.
     silence: u64,
 }
 
-/// Judges the phases in which clients did nothing but empty the queues. Each has the time for recovery.
-pub(super) fn doubt(history: &[Operation], phases: &[Range<u64>], recovery: u64, is_control: bool) -> Option<Retry> {
-    let late = phases.iter().map(|phase| lateness(history, phase, recovery)).max_by_key(|late| late.silence)?;
-    let tolerated = if is_control { 0 } else { recovery / WAIT_PARTS };
-    if late.silence <= tolerated {
-        return None;
+/// Returns how the queues have done in these phases, each of which has the time for recovery. The result has no time, because
+/// a control run would be made that long, and have a larger backlog.
+pub(super) fn judge(history: &[Operation], phases: &[Range<u64>], recovery: u64) -> Retry {
+    let all = Vec::from_iter(phases.iter().map(|phase| last_item(history, phase, recovery)));
+    let latest = all.iter().copied().max_by_key(|last| last.silence).unwrap_or_default();
+    let mut retry = Retry::new(Ability::Consumers, RetryOutcome::Worked, "");
+    retry.drain_ns = Some(all.iter().map(|last| last.took).sum());
+    if latest.silence > recovery / WAIT_PARTS {
+        let waited = Span(Duration::from_secs(latest.silence.div_ceil(1_000_000_000)));
+        retry.outcome = RetryOutcome::Suspect;
+        retry.error = format!("they got nothing for another {waited} in all, although items were waiting");
     }
-    let waited = Span(Duration::from_millis(late.silence / 1_000_000));
-    let error = format!("they got nothing for another {waited} in all, although items were waiting");
-    Some(Retry { time: Some(late.delivered_at), ..Retry::new(Ability::Consumers, RetryOutcome::Suspect, error) })
+    retry
 }
 
 /// All queues count together, because they may share a limit on their rate.
-fn lateness(history: &[Operation], phase: &Range<u64>, recovery: u64) -> Lateness {
+fn last_item(history: &[Operation], phase: &Range<u64>, recovery: u64) -> LastItem {
     let accepted = history.iter().filter(|it| PUTS.contains(&&*it.f) && it.outcome == Outcome::Ok);
     let mut undelivered = BTreeSet::from_iter(accepted.map(|put| (put.input[0].to_string(), item(&put.input[1]))));
     for ack in history.iter().filter(|it| it.f == "ack" && it.outcome != Outcome::Fail && it.call_time < phase.start) {
         undelivered.remove(&(ack.input[0].to_string(), item(&ack.input[1])));
     }
-    let (mut late, mut silence) = (Lateness::default(), 0);
+    let (mut last, mut silence) = (LastItem::default(), 0);
     let (mut deadline, mut last_empty) = (phase.start + recovery, None);
     for take in history.iter().filter(|it| is_take(it) && it.call_time < phase.end) {
         let is_in_phase = take.call_time >= phase.start;
         if is_delivery(take) {
             last_empty = None;
             // A job of the workload comes again unless it was acknowledged.
-            let is_final = is_in_phase || take.f != "take";
-            if is_final && undelivered.remove(&(take.input[0].to_string(), item(&take.output[1]))) {
-                late = Lateness { delivered_at: take.call_time, silence };
+            let is_done = is_in_phase || take.f != "take";
+            let is_new = is_done && undelivered.remove(&(take.input[0].to_string(), item(&take.output[1])));
+            if is_new && is_in_phase {
+                last = LastItem { took: take.call_time - phase.start, silence };
             }
         } else if take.outcome == Outcome::Info {
             // It may have taken an item, which the queue now hides.
@@ -61,5 +65,38 @@ fn lateness(history: &[Operation], phase: &Range<u64>, recovery: u64) -> Latenes
             silence += take.call_time.saturating_sub(deadline.max(since));
         }
     }
-    late
+    last
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{super::example::operation, *};
+    use serde_json::json;
+
+    const PHASE: Range<u64> = 100..1000;
+    const RECOVERY: u64 = 100;
+
+    /// Clients ask every 5 ns. The queue gives one item after each `period`.
+    fn history(items: u64, period: u64) -> Vec<Operation> {
+        let mut history = Vec::from_iter((0..items).map(|item| operation("enqueue", item..item, None)));
+        let mut waiting = 0..items;
+        for time in PHASE.step_by(5) {
+            let item = if time % period == 0 { waiting.next() } else { None };
+            history.push(Operation { output: json!(["k1", item]).into(), ..operation("dequeue", time..time, None) });
+        }
+        history
+    }
+
+    #[test]
+    fn only_a_queue_that_keeps_its_clients_waiting_is_suspect() {
+        let judged = |history: &[Operation]| judge(history, &[PHASE], RECOVERY);
+        assert_eq!(judged(&history(90, 5)).outcome, RetryOutcome::Worked, "a long backlog");
+        assert_eq!(judged(&history(8, 20)).outcome, RetryOutcome::Worked, "a little late");
+        let mut slow = history(15, 20);
+        assert_eq!((judged(&slow).outcome, judged(&slow).drain_ns), (RetryOutcome::Suspect, Some(280)));
+        for take in slow.iter_mut().filter(|take| [185, 265].contains(&take.call_time)) {
+            take.outcome = Outcome::Info;
+        }
+        assert_eq!(judged(&slow).outcome, RetryOutcome::Worked, "a request may have hidden an item");
+    }
 }

@@ -53,6 +53,14 @@ pub(crate) fn after_line(message: &str, line: &str) -> String {
     format!("{message} [{LINE_BEFORE}{}]", line.replace('*', ""))
 }
 
+/// Returns a property with the status of HTTP that the system has answered, if there is one.
+pub(crate) fn with_status(property: &str, status: Option<u16>) -> String {
+    match status {
+        Some(status) => after_line(property, &format!("status {status}")),
+        None => property.to_owned(),
+    }
+}
+
 /// Returns the two arguments of [`after_line`].
 pub(super) fn split_at_line(text: &str) -> Option<(&str, &str)> {
     text.strip_suffix(']')?.split_once(&format!(" [{LINE_BEFORE}"))

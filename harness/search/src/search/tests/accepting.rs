@@ -7,7 +7,8 @@ use super::{
 use crate::{
     search::{Identity, Observed, State},
     shrink::Symptom,
-    test::Commands,
+    test::{Ability, Commands},
+    verdict::{Evidence, Retry, RetryOutcome},
 };
 
 fn failure(command: &str, message: &str, nemesis: &str) -> Observed {
@@ -34,6 +35,23 @@ fn the_message_of_a_command_is_accepted_under_other_faults_and_from_no_other_com
     assert!(file.covers(&failure("eventually_a", "row 81 is missing", "partition"), &[]));
     assert!(!file.covers(&failure("eventually_a", "row 7 is damaged", "kill"), &[]));
     assert!(!file.covers(&failure("eventually_b", "row 7 is missing", "kill"), &[]));
+}
+
+#[test]
+fn a_stored_entry_for_an_expected_error_accepts_that_error_as_a_late_recovery() {
+    let known = search_with(&[failure("eventually_a", "the server is busy", "kill")]);
+    let file = accepted(&entries(&known.findings)).unwrap();
+    let late = |command: &str, error: &str| {
+        let mut evidence = Evidence::default();
+        let ability = Ability::Command { name: command.to_owned(), test: None, node: None };
+        evidence.add_retry(Retry::new(ability, RetryOutcome::Failed, error));
+        let accusation = &evidence.accusations[0];
+        let (identity, symptom) = (accusation.origin.identity.clone(), accusation.symptom());
+        Observed { identity, symptom, ..failure(command, error, "partition") }
+    };
+    assert!(file.covers(&late("eventually_a", "the server is busy"), &[]));
+    assert!(!file.covers(&late("eventually_a", "the pool is empty"), &[]));
+    assert!(!file.covers(&late("eventually_b", "the server is busy"), &[]));
 }
 
 #[test]

@@ -93,12 +93,14 @@ impl Actors for CommandRunner<'_> {
             if !has_recovered || *self.interrupt.borrow() {
                 return Ok(Unfinished::default());
             }
-            let (mut process, last) = (next_process, self.last_commands());
+            let (mut process, last, begun) = (next_process, self.last_commands(), self.cluster.now());
             self.run_each(&last, clients, &mut process, &core.names).await.map_err(|error| self.run_error(error))?;
             let failures = exits::hangs(&lock(&self.state).ends);
             let retries = mem::take(&mut lock(&self.state).tries.unserved_checks);
-            let gaps = Vec::from_iter(self.await_children().await);
             let has_recovered = failures.is_empty() && retries.is_empty();
+            let mut gaps =
+                Vec::from_iter(self.unobserved_recovery(self.cluster.now() - begun).filter(|_| has_recovered));
+            gaps.extend(self.await_children().await);
             if let Some(walk) = self.cluster.test().walk.as_ref().filter(|_| has_recovered) {
                 self.walk(walk, clients, &mut process).await.map_err(|error| self.run_error(error))?;
             }

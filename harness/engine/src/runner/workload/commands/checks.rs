@@ -1,20 +1,24 @@
 //! Runs the commands that check the system after the faults.
 //!
-//! Ready nodes need not serve yet. So a check that fails only with expected errors is repeated for the time for recovery.
+//! Ready nodes need not serve yet. So a check that fails only with expected errors is repeated for the time for recovery. After
+//! that the system is late, but the check goes on for a while, because it may still find wrong data.
 
 use super::{CommandRunner, unless};
 use crate::{
     history::{EventType, ProcessId},
     lock,
     runner::Clients,
+    span::Span,
     system::Endings,
     test::CommandKind::{self, Anytime, Eventually, Finally},
-    verdict::{Retry, RetryOutcome},
+    verdict::{Gap, GapKind, Retry, RetryOutcome},
 };
 use std::{io, sync::atomic::Ordering::Relaxed, time::Duration};
 
 /// The pause before a check is repeated is this part of the time for recovery.
 const PAUSE_PARTS: u32 = 10;
+/// A check is given up after so many times the time for recovery.
+const OVERTIME: u32 = 4;
 
 impl<'a> CommandRunner<'a> {
     /// Returns the commands of these kinds that a run has at its end.
@@ -44,6 +48,18 @@ impl<'a> CommandRunner<'a> {
             && self.has_had_faults()
             && self.cluster.profile().has_server
             && !lock(&self.state).is_walking
+    }
+
+    /// Returns a remark if the checks have outlasted the time for recovery while a driver was not known to work.
+    pub(super) fn unobserved_recovery(&self, took: Duration) -> Option<Gap> {
+        let recovery = Duration::from_millis(self.cluster.test().recovery_ms);
+        let driver = lock(&self.state).tries.last_failed().filter(|_| took > recovery)?;
+        let (took, recovery) = (Span(Duration::from_secs(took.as_secs())), Span(recovery));
+        let sentence = format!(
+            "the last checks took {took}, and no driver ran meanwhile, so {driver} may have needed more than {recovery} \
+             to work again; let the checks fail with an expected error instead of waiting"
+        );
+        Some(Gap::remark(GapKind::Operations, sentence, false))
     }
 
     /// Runs commands one by one at the healed nodes. Returns false if one of them did not end in time.
@@ -78,7 +94,7 @@ impl<'a> CommandRunner<'a> {
         process: &mut ProcessId,
     ) -> io::Result<bool> {
         let recovery = Duration::from_millis(self.cluster.test().recovery_ms);
-        let first_start = self.cluster.now();
+        let (first_start, mut late) = (self.cluster.now(), None);
         while let Some(started) = self.start(name, node)? {
             let (ability, begun) = (started.ability(None), self.cluster.now());
             let cut = Box::pin(unless(self.interrupt, self.timeout()));
@@ -94,13 +110,18 @@ impl<'a> CommandRunner<'a> {
             if *self.interrupt.borrow() {
                 break;
             }
-            if begun - first_start >= recovery {
-                let retry = Retry { time: Some(event.time), ..Retry::new(ability, RetryOutcome::Failed, error) };
-                lock(&self.state).tries.unserved_checks.push(retry);
+            let waited = begun - first_start;
+            if waited >= recovery && late.is_none() {
+                late = Some(Retry { time: Some(event.time), ..Retry::new(ability, RetryOutcome::Failed, error) });
+            }
+            if waited >= OVERTIME * recovery {
                 break;
             }
-            self.cluster.sleep(recovery / PAUSE_PARTS).await;
+            self.cluster.sleep(if late.is_some() { recovery } else { recovery / PAUSE_PARTS }).await;
         }
+        let state = &mut *lock(&self.state);
+        // Wrong data is the finding, and the wait for it is no second one.
+        state.tries.unserved_checks.extend(late.filter(|_| !state.has_failed));
         Ok(true)
     }
 }

@@ -59,6 +59,12 @@ impl Tries {
         self.unexpected.iter().map(gap).collect()
     }
 
+    /// Returns the name of a command whose last try has failed.
+    pub fn last_failed(&self) -> Option<String> {
+        let has_failed = |tries: &Answers| matches!(tries.last_key_value(), Some((_, (_, Answer::Failure(..)))));
+        self.all.iter().find(|(_, tries)| has_failed(tries)).map(|(ability, _)| ability.key())
+    }
+
     fn is_open(&self, started: &Started<'_>) -> bool {
         let tries = self.all.get(&started.ability(None));
         tries
