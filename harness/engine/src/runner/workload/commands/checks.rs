@@ -119,9 +119,7 @@ impl<'a> CommandRunner<'a> {
             }
             self.cluster.sleep(if late.is_some() { recovery } else { recovery / PAUSE_PARTS }).await;
         }
-        let state = &mut *lock(&self.state);
-        // Wrong data is the finding, and the wait for it is no second one.
-        state.tries.unserved_checks.extend(late.filter(|_| !state.has_failed));
+        lock(&self.state).tries.unserved_checks.extend(late);
         Ok(true)
     }
 }
