@@ -28,6 +28,9 @@ const REFUSALS_MIN: usize = 50;
 /// A sample ends with so many tries, or with the second number if they have all failed.
 const SAMPLE: u32 = 200;
 const SAMPLE_OF_FAILURES: u32 = 20;
+/// Conflicts accuse no system, so they must not keep the load running if each comes with so many successes. More of them may
+/// be the failures of a broken service under full load.
+const SUCCESSES_PER_CONFLICT: u32 = 5;
 /// A sample also ends after this many times the time for recovery.
 const OVERTIME: u64 = 4;
 
@@ -74,6 +77,12 @@ fn retry(series: &Series, outcome: RetryOutcome, failure: Option<&Try>) -> Retry
     Retry { time: failure.map(|failure| failure.ended), ..Retry::new(series.ability.clone(), outcome, error) }
 }
 
+fn has_only_rare_conflicts(tries: &[Try]) -> bool {
+    let failed = failures(tries);
+    failed.shown * SUCCESSES_PER_CONFLICT <= failed.trials - failed.shown
+        && tries.iter().filter_map(Try::failure).all(|failure| failure == Failure::Conflict)
+}
+
 struct Judge<'a> {
     series: &'a Series,
     calm: &'a Calm,
@@ -115,7 +124,7 @@ impl<'a> Judge<'a> {
     fn has_passed(&self, is_load_enough: bool) -> bool {
         let tries = self.after_faults();
         let is_open = |attempt: &Try| attempt.answer == Answer::Open;
-        if is_load_enough && !self.series.is_awaited && failures(tries).shown == 0 {
+        if is_load_enough && !self.series.is_awaited && has_only_rare_conflicts(tries) {
             // The last tries are always open, but an earlier one may never end.
             let first_open = tries.iter().position(is_open).unwrap_or(tries.len());
             if tries[first_open..].iter().all(is_open) {
@@ -225,6 +234,9 @@ impl Credit {
         self.balance = match attempt.failure() {
             None => (self.balance + 1.0).min(QUOTAS_MAX * self.quota),
             Some(Failure::Forbidden | Failure::Stall) => 0.0,
+            Some(Failure::Conflict) => {
+                (self.balance - self.cost_of_failure.min(f64::from(SUCCESSES_PER_CONFLICT))).max(0.0)
+            }
             Some(_) => (self.balance - self.cost_of_failure).max(0.0),
         };
         self.peak = self.peak.max(self.balance);

@@ -127,3 +127,14 @@ fn only_clients_that_abort_each_other_may_all_fail() {
         assert_eq!(retry.outcome, outcome, "{share_before} {failure:?}");
     }
 }
+
+#[test]
+fn rare_conflicts_do_not_keep_the_load_running_and_frequent_ones_get_a_note() {
+    for seed in 0..50 {
+        let test = Test { seed, rate: 40, fault: 19 * SECOND, failure: Failure::Conflict };
+        let with = |share| test.run(|since| if since.is_some() { share } else { 0.0 }, false);
+        let (retry, tries) = with(0.07);
+        assert!(retry.outcome == RetryOutcome::Worked && tries < 400, "{test:?}: {tries} tries");
+        assert_eq!(with(0.5).0.outcome, RetryOutcome::Contended, "{test:?}");
+    }
+}
