@@ -195,7 +195,8 @@ serve(answer)"
     };
     let options = "--schedule faults.toml --time-limit 4s --recovery 2s --workload set --concurrency 1";
     // One probe and one final read meet 40 failures in a row.
-    store("{40, 48, 90, *range(96, 10**5, 8)}").simulate(options, 0);
+    let said = store("{40, 48, 90, *range(96, 10**5, 8)}").simulate(options, 0);
+    assert!(said.contains("an error that is usual for it"), "{said}");
     store("[]").simulate(options, 3);
 }
 
@@ -223,14 +224,28 @@ node = { command = ['sh', '-c', 'mkdir /tmp/{name} || date +%s >/tmp/again; exec
 
 #[test]
 #[ignore = "needs a sandbox"]
-fn a_slow_check_may_hide_a_late_recovery_and_gets_a_note() {
-    let (system, options) = after_restart(
-        "[ ! -e /tmp/again ] || [ -e /tmp/checked ] || { echo busy; exit 1; }",
-        "sleep 9; : >/tmp/checked",
-    );
-    let system = system.replace("system.toml", "node = ", "commands.expected = ['busy']\nnode = ");
-    let said = simulate((system, options), 1, 0);
-    assert!(said.contains("serial_driver_a may have needed more than 4s"), "{said}");
+fn a_slow_check_hides_no_late_recovery() {
+    let service = |seconds: u32| {
+        let description = "commands.expected = ['busy']
+node = { command = ['sh', '-c', 'mkdir /tmp/{name} || date +%s >/tmp/again; exec sleep 999'], ready = ['true'] }";
+        let driver = format!(
+            "[ $(($(date +%s) - $(cat /tmp/again 2>/dev/null || echo 0))) -gt {seconds} ] || {{ echo busy; exit 1; }}"
+        );
+        (machine(description, &[("serial_driver_a", &driver), ("eventually_a", "sleep 20")]), "--rate 10")
+    };
+    let said = simulate(service(15), 1, 3);
+    assert!(said.contains("raise --recovery (in a control run without the last checks)"), "{said}");
+    let said = simulate(service(2), 1, 0);
+    assert!(said.contains("runs again without the last checks") && !said.contains("recovered late"), "{said}");
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_request_that_stays_slow_gets_a_note() {
+    for (seconds, has_note) in [(999, true), (3, false)] {
+        let said = simulate(operations(&format!("0 <= since < {seconds} and time.sleep(0.15)")), 0, 0);
+        assert_eq!(said.contains("stayed slow"), has_note, "{said}");
+    }
 }
 
 #[test]

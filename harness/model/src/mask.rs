@@ -167,12 +167,30 @@ fn is_error_status(word: &str) -> bool {
     matches!(word.parse::<u16>(), Ok(400..=431 | 500..=511))
 }
 
-/// Returns the first status of HTTP that an error names, if it is one of a failure.
-pub(crate) fn http_status(error: &str) -> Option<u16> {
-    let words = words(error);
-    let is_key = |word: &Word<'_>| has(BEFORE_STATUS, word.text) || has(CODES, word.text);
-    let pair = words.windows(2).find(|pair| is_key(&pair[0]) && is_error_status(pair[1].text))?;
-    pair[1].text.parse().ok()
+/// An answer of HTTP that reports a failure.
+#[derive(Clone, Debug, PartialEq)]
+pub struct HttpError {
+    pub status: u16,
+    /// The start of its text, masked.
+    pub text: String,
+}
+
+impl HttpError {
+    /// A client may cut a long text at a place that depends on the words which change from run to run.
+    const CHARACTERS_MAX: usize = 60;
+
+    /// Returns the first one that an error quotes.
+    pub(crate) fn find(error: &str) -> Option<HttpError> {
+        let words = words(error);
+        let is_key = |word: &Word<'_>| has(BEFORE_STATUS, word.text) || has(CODES, word.text);
+        let at = 1 + words.windows(2).position(|pair| is_key(&pair[0]) && is_error_status(pair[1].text))?;
+        let rest = String::from_iter(words[at..].iter().flat_map(|word| [word.text, word.gap]).skip(1));
+        // A client puts its own remarks in parentheses.
+        let line = rest.lines().next().and_then(|line| line.split(" (").next()).unwrap_or_default();
+        let line = line.trim_start_matches([':', ',', ' ']);
+        let text = String::from_iter(masked(line).chars().take(Self::CHARACTERS_MAX));
+        Some(HttpError { status: words[at].text.parse().ok()?, text: text.trim_end().to_owned() })
+    }
 }
 
 /// Masks the statuses of HTTP in a masked line, as stored identities may have done.

@@ -18,6 +18,9 @@ pub struct RunSpec {
     /// Set in a control run, which has to show how well these work after its workload.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub abilities_to_repeat: Vec<Ability>,
+    /// Set in a run that has to show how soon the drivers work again. They go on right after the faults.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub skips_last_checks: bool,
     /// Set in a replay for `explain`, which needs them even if the run is valid.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub saves_file_operations: bool,

@@ -8,14 +8,14 @@ use crate::{
         Violation, assertions, judge::is_gate, objects::WrongAnswer, property::Property, raft_messages, raft_safety,
     },
     crash::{self, Report},
-    mask::{http_status, masked, without_statuses},
+    mask::{HttpError, masked, without_statuses},
     pattern::matches,
     symptom::RECOVERY,
     test::HEALTH,
 };
 use notation::{
-    CommandFailure, SIGNAL, STATEMENT, after_line, before_brackets, is_short_form, lacks_cause, split_at_line,
-    with_status, without_lines,
+    CommandFailure, SIGNAL, STATEMENT, after_line, before_brackets, is_short_form, lacks_cause, quoted_in,
+    split_at_line, with_answer, without_lines, without_text,
 };
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -44,6 +44,9 @@ const OF_RUNTIMES: [&str; 21] = [
     "Sanitizer",
     "Segmentation fault",
 ];
+/// The texts that web servers give to any failure with a status.
+const OF_WEB_SERVERS: [&str; 5] =
+    ["Internal Server Error", "Bad Gateway", "Service Unavailable", "Temporarily Unavailable", "Gateway Time"];
 /// Python says this if a child process has failed. That process has given the cause before.
 const FAILED_CHILD: &str = "returned non-zero exit status";
 /// Words with which any failure may be announced.
@@ -115,7 +118,8 @@ impl Identity {
     /// Returns the identity of a health check that keeps failing with this error.
     #[doc(hidden)]
     pub fn of_health(property: &str, error: &str) -> Identity {
-        Identity::Property { checker: HEALTH.to_owned(), property: with_status(property, http_status(error)) }
+        let property = with_answer(property, HttpError::find(error).as_ref());
+        Identity::Property { checker: HEALTH.to_owned(), property }
     }
 
     pub fn of_own_check(messages: &[String]) -> Identity {
@@ -196,8 +200,9 @@ impl Identity {
                 // Stored entries name a request or a health check without its error.
                 let may_lack_error = finder == HEALTH || (finder == RECOVERY && !other.was_outage());
                 let subject = before_brackets(violated).filter(|_| may_lack_error);
-                let has_property = matches(property, violated) || subject.is_some_and(|it| matches(property, it));
-                matches(checker, finder) && has_property
+                let without_text = without_text(violated);
+                let mut forms = [Some(violated.as_str()), subject, without_text.as_deref()].into_iter().flatten();
+                matches(checker, finder) && forms.any(|form| matches(property, form))
             }
             (
                 Identity::WrongAnswer { class: WrongAnswer::Lost | WrongAnswer::Stale },
@@ -248,6 +253,8 @@ impl Identity {
         match self {
             Identity::Crash { frames, .. } => self.has_message() || frames.iter().any(has_name),
             Identity::Command { message, .. } => is_telling(message) && !lacks_cause(message),
+            Identity::Property { checker, property } if checker == RECOVERY || checker == HEALTH => quoted_in(property)
+                .is_some_and(|text| is_telling(text) && !OF_WEB_SERVERS.iter().any(|usual| text.contains(usual))),
             Identity::Property { checker, property } => checker == assertions::NAME && has_name(property),
             _ => self.has_message(),
         }

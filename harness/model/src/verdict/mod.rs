@@ -40,7 +40,7 @@ pub use identity::{
 pub use judge::{Judgement, judge};
 pub use manner::{Manner, Stall};
 pub use reason::Reason;
-pub use retry::{Retry, RetryOutcome};
+pub use retry::{Retry, RetryOutcome, Slowdown};
 pub use rule::Rule;
 pub use sample::Sample;
 pub use shortfall::{DamageAt, RecoveryFailure, Shortfall};

@@ -1,9 +1,16 @@
 //! The verdict on the rule that each kind of request must do as well after the faults as before them.
 
 use super::{
-    Accusation, Evidence, Gap, GapKind, Sample, Shortfall, Topic, Weight, identity::notation::after_line, sample::sum,
+    Accusation, Evidence, Gap, GapKind, Sample, Shortfall, Topic, Weight,
+    identity::notation::{after_line, with_answer},
+    sample::sum,
 };
-use crate::{mask::masked, statistics::Rate, test::Ability};
+use crate::{
+    mask::{HttpError, masked},
+    span::Span,
+    statistics::Rate,
+    test::Ability,
+};
 use serde::{Deserialize, Serialize};
 
 /// The size of a backlog depends on chance. So queues are late only if they need this many times as long as in a control run.
@@ -28,6 +35,15 @@ pub struct Retry {
     /// How long the queues have needed to give out their last item, in ns.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub drain_ns: Option<u64>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub slowdown: Option<Slowdown>,
+}
+
+/// The median times of a request that succeeds, but has become much slower. A busy machine may cause that, too.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Slowdown {
+    pub before: Span,
+    pub late: Span,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -62,7 +78,21 @@ pub enum RetryOutcome {
 
 impl Retry {
     pub fn new(ability: Ability, outcome: RetryOutcome, error: impl Into<String>) -> Retry {
-        Retry { ability, outcome, error: error.into(), time: None, sample: None, is_slow: false, drain_ns: None }
+        Retry {
+            ability,
+            outcome,
+            error: error.into(),
+            time: None,
+            sample: None,
+            is_slow: false,
+            drain_ns: None,
+            slowdown: None,
+        }
+    }
+
+    /// Returns whether the verdict has nothing to say about it.
+    pub fn is_as_before(&self) -> bool {
+        self.outcome == RetryOutcome::Worked && self.slowdown.is_none()
     }
 
     /// Returns the counts in words, if some late tries have succeeded.
@@ -77,11 +107,25 @@ impl Retry {
 
     fn gap(&self) -> Option<Gap> {
         let kind = GapKind::Skipped { topic: Topic::NotWorkingAgain { key: self.ability.key() } };
+        let Retry { ability, error, .. } = self;
+        let remark = |sentence: String| Some(Gap::new(kind.clone(), Weight::Remark, sentence));
         let (weight, reason) = match self.outcome {
-            RetryOutcome::Worked | RetryOutcome::Failed => return None,
+            RetryOutcome::Failed => return None,
+            RetryOutcome::Worked => {
+                let Slowdown { before, late } = self.slowdown?;
+                let sentence =
+                    format!("{ability} stayed slow: it took {late} at the end, and {before} before the faults");
+                return Some(Gap::new(
+                    GapKind::Skipped { topic: Topic::StaysSlow { key: ability.key() } },
+                    Weight::Remark,
+                    sentence,
+                ));
+            }
             RetryOutcome::Suspect => (Weight::ProvesNothing, "no control run has shown whether it has to"),
             RetryOutcome::NotRepeatable => (Weight::Remark, "it does no better without faults"),
-            RetryOutcome::SlowAnyway => (Weight::Remark, "it is slow without faults, too"),
+            RetryOutcome::SlowAnyway => {
+                return remark(format!("{ability} was slow at the end ({error}), but it is slow without faults, too"));
+            }
             RetryOutcome::Undecided => (Weight::Remark, "its tries are too few to rule out chance"),
             RetryOutcome::Contended => (Weight::Remark, "its failures may be conflicts between clients; lower --rate"),
             RetryOutcome::NotHealed => (Weight::Remark, "a fault was not undone"),
@@ -89,12 +133,8 @@ impl Retry {
             RetryOutcome::NeverWorked => (Weight::Remark, "it did not work earlier either"),
             RetryOutcome::Withheld => (Weight::Remark, "it was not repeated, so that the data stays as it was"),
             RetryOutcome::WorkedElsewhere => (Weight::Remark, "it worked at another node"),
-            RetryOutcome::NotRequested => {
-                let sentence = format!("{} was not tried after the last fault", self.ability);
-                return Some(Gap::new(kind, Weight::Remark, sentence));
-            }
+            RetryOutcome::NotRequested => return remark(format!("{ability} was not tried after the last fault")),
         };
-        let Retry { ability, error, .. } = self;
         let sentence = match self.counts() {
             Some(counts) => format!("{ability} did not always work at the end ({counts}: {error}), but {reason}"),
             None => format!("{ability} did not work at the end ({error}), but {reason}"),
@@ -108,13 +148,16 @@ impl Retry {
             "{} did not work again in the time for recovery: {}{counts}; if it only needs longer, raise --recovery",
             self.ability, self.error
         );
-        // One script may have many checks. The error of an operation depends on the fault.
+        // One script may have many checks.
         let (key, error) = (self.ability.key(), &self.error);
-        let failure = match self.ability {
-            Ability::Command { .. } => Shortfall::Worse.failure_of(&after_line(&key, &masked(error)), sentence),
-            _ => Shortfall::Worse.failure_of(&key, sentence).with_error(error),
+        let subject = match self.ability {
+            Ability::Command { .. } => after_line(&key, &masked(error)),
+            Ability::Operation { .. } | Ability::Health { .. } | Ability::Request { .. } => {
+                with_answer(&key, HttpError::find(error).as_ref())
+            }
+            Ability::Watcher { .. } | Ability::Consumers => key,
         };
-        failure.accusation()
+        Shortfall::Worse.failure_of(&subject, sentence).accusation()
     }
 
     /// Returns this suspect as the retries of a control run decide it.
@@ -159,7 +202,10 @@ impl Retry {
 impl Evidence {
     pub fn add_retry(&mut self, retry: Retry) {
         // All tests of a suite may fail for one reason, so the verdict names only the first.
-        let is_like = |it: &Retry| it.outcome == retry.outcome && it.ability.key() == retry.ability.key();
+        let is_like = |it: &Retry| {
+            (it.outcome, it.is_as_before(), it.ability.key())
+                == (retry.outcome, retry.is_as_before(), retry.ability.key())
+        };
         if !self.retries.iter().any(is_like) {
             self.gaps.extend(retry.gap());
             if retry.outcome == RetryOutcome::Failed {

@@ -2,9 +2,9 @@
 
 use super::{
     Accusation, Identity, Origin,
-    identity::notation::{before_brackets, with_status},
+    identity::notation::{before_brackets, with_answer},
 };
-use crate::{mask::http_status, symptom::RECOVERY};
+use crate::{mask::HttpError, symptom::RECOVERY};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Shortfall {
@@ -49,8 +49,8 @@ pub struct RecoveryFailure {
     pub shortfall: Shortfall,
     /// The role or the command that it concerns. The same shortfall of another one is another bug.
     pub subject: Option<String>,
-    /// The status of HTTP with which the system has answered. The rest of an error depends on the fault.
-    pub status: Option<u16>,
+    /// Other errors come from a client, and depend on the fault.
+    pub answer: Option<HttpError>,
     pub sentence: String,
 }
 
@@ -101,27 +101,29 @@ impl Shortfall {
     }
 
     pub fn failure(self, sentence: String) -> RecoveryFailure {
-        RecoveryFailure { shortfall: self, subject: None, status: None, sentence }
+        RecoveryFailure { shortfall: self, subject: None, answer: None, sentence }
     }
 
     pub fn failure_of(self, subject: &str, sentence: String) -> RecoveryFailure {
-        RecoveryFailure { shortfall: self, subject: Some(subject.to_owned()), status: None, sentence }
+        RecoveryFailure { shortfall: self, subject: Some(subject.to_owned()), answer: None, sentence }
     }
 }
 
 impl RecoveryFailure {
     pub fn with_error(self, error: &str) -> RecoveryFailure {
-        RecoveryFailure { status: http_status(error), ..self }
+        RecoveryFailure { answer: HttpError::find(error), ..self }
     }
 
     pub fn accusation(&self) -> Accusation {
-        let property = match (self.shortfall, &self.subject) {
+        let mut property = match (self.shortfall, &self.subject) {
             // Stored entries name only the operation or the command.
             (Shortfall::Worse, Some(subject)) => subject.clone(),
             (shortfall, Some(subject)) => format!("{}: {subject}", shortfall.name()),
             (shortfall, None) => shortfall.name().to_owned(),
         };
-        let property = with_status(&property, self.status);
+        if self.answer.is_some() {
+            property = with_answer(&property, self.answer.as_ref());
+        }
         let accusation = Accusation::not_recovered(self.sentence.clone());
         let identity = Identity::Property { checker: RECOVERY.to_owned(), property };
         Accusation { origin: Origin { identity, ..accusation.origin }, ..accusation }
@@ -165,14 +167,34 @@ mod tests {
     }
 
     #[test]
-    fn each_status_of_http_is_another_bug_and_a_stored_entry_is_any_of_them() {
+    fn each_answer_of_http_is_another_bug_and_a_stored_entry_is_any_of_them() {
         let with = |error| Shortfall::NotServing.failure(String::new()).with_error(error).accusation().origin.identity;
         let (broken, silent) = (with("status 500: pool 7 is empty"), with("timeout after 500 ms"));
-        assert!(broken.covers(&with("error 13: HTTP Error 500: Internal Server Error")));
-        assert!(!broken.covers(&with("status 502: Bad Gateway")));
+        assert!(broken.covers(&with("error 13: HTTP Error 500: pool 812 is empty")));
+        assert!(!broken.covers(&with("status 502: pool 7 is empty")));
+        assert!(!broken.covers(&with("status 500: the disk is full")) && !with("status 500").covers(&broken));
         assert!(!broken.covers(&silent) && !silent.covers(&broken) && Identity::Outage.covers(&broken));
         let health = |error| Identity::of_health("Health of web", error);
-        assert!(!health("status 500").covers(&health("status 502")) && health("").covers(&health("status 502")));
+        assert!(!health("status 500").covers(&health("status 502")) && !health("").covers(&health("status 502")));
+        let stored =
+            |checker: &str, property: &str| Identity::Property { checker: checker.into(), property: property.into() };
+        assert!(stored(RECOVERY, "not serving [after status 500]").covers(&broken));
+        assert!(["", "status 502"].iter().all(|error| stored("health", "Health of web").covers(&health(error))));
+    }
+
+    #[test]
+    fn only_an_answer_in_the_words_of_the_system_names_its_bug() {
+        for (error, names_it) in [
+            ("status 500 database is locked", true),
+            ("HTTP Error 500: Internal Server Error", false),
+            ("status 500 (the client gives it no meaning)", false),
+            ("the connection was refused", false),
+        ] {
+            let outage = Shortfall::NotServing.failure(String::new()).with_error(error).accusation().origin.identity;
+            for identity in [outage, Identity::of_health("Health of web", error)] {
+                assert_eq!(identity.names_its_bug(), names_it, "{identity}");
+            }
+        }
     }
 
     #[test]

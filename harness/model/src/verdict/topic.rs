@@ -29,6 +29,9 @@ pub enum Topic {
     StalledCommand { command: String, has_succeeded: bool, stall: Stall },
     NotWorkingAgain { key: String },
     FailedAfterChecks { ability: Ability },
+    StaysSlow { key: String },
+    UsualError,
+    UnobservedRecovery { command: String, has_failed: bool },
     UnknownMembers,
     OnlyHealth,
     NoHealthCheck { roles: Vec<String> },
@@ -101,6 +104,13 @@ impl fmt::Display for Topic {
             Topic::StalledCommand { command, stall, .. } => &format!("{command} never succeeded: {stall}"),
             Topic::NotWorkingAgain { key } => &format!("`{key}` was not seen to work again after the faults"),
             Topic::FailedAfterChecks { ability } => &format!("{ability} failed unexpectedly after the final checks"),
+            Topic::StaysSlow { key } => &format!("`{key}` stayed much slower than before the faults"),
+            Topic::UsualError => {
+                "the system got more than the time for recovery, because it gave only an error that is usual for it"
+            }
+            Topic::UnobservedRecovery { command, .. } => {
+                &format!("{command} may have recovered late, because no driver runs during the last checks")
+            }
             Topic::UnknownMembers => "a change of the members was not undone, so not every node had to recover",
             Topic::OnlyHealth => {
                 "only the health of the services was checked, and none of their data or answers; --commands adds a workload"

@@ -5,7 +5,7 @@ use crate::{
     history::Outcome,
     test::{Ability, HEALTH, Test},
     verdict::{
-        Accusation, End, Evidence, Gap, GapKind, Identity, Origin, RetryOutcome, Rule, Shortfall, Topic, Weight,
+        Accusation, End, Evidence, Gap, GapKind, Identity, Origin, Retry, RetryOutcome, Rule, Shortfall, Topic, Weight,
         has_outcome,
     },
 };
@@ -28,6 +28,25 @@ pub(super) struct Doubts {
 pub(super) struct Control {
     pub results: Results,
     pub evidence: Evidence,
+}
+
+impl Control {
+    /// Returns whether it has shown of each request that it works again in time, or that it does not.
+    pub fn has_decided_recovery(&self) -> bool {
+        let is_decided = |retry: &Retry| matches!(retry.outcome, RetryOutcome::Worked | RetryOutcome::Failed);
+        self.evidence.retries.iter().all(is_decided) && !self.evidence.gaps.iter().any(hides_failure)
+    }
+}
+
+/// Returns whether a gap says that a driver had failed before slow checks.
+pub(super) fn hides_failure(gap: &Gap) -> bool {
+    matches!(gap.kind, GapKind::Skipped { topic: Topic::UnobservedRecovery { has_failed: true, .. } })
+}
+
+/// No driver goes on after a walk, and a failure makes the question needless.
+pub(super) fn needs_run_without_checks(test: &Test, evidence: &Evidence) -> bool {
+    let has_passed = evidence.standing().is_empty() && evidence.troubles.is_empty() && !evidence.is_interrupted;
+    has_passed && test.walk.is_none() && evidence.gaps.iter().any(hides_failure)
 }
 
 /// Returns the node of a gap about an exit with 0, and the rule that has excused that exit.

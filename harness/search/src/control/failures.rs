@@ -6,21 +6,48 @@ use crate::{
     verdict::{Accusation, Evidence},
 };
 
-/// Adds the violations and the failed recovery of a control run, which is in this folder of the test's own. Returns whether
-/// there was any. Other limits are left out, because a busy machine may miss them.
-pub(super) fn adopt(control: &Control, folder: &str, evidence: &mut Evidence, results: &mut Results) -> bool {
+/// The part of a test that its control run lacks.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Without {
+    Faults,
+    LastChecks,
+}
+
+impl Without {
+    /// Returns the folder, within that of the test, for such a run that has failed.
+    pub fn folder(self) -> &'static str {
+        match self {
+            Without::Faults => "without-faults",
+            Without::LastChecks => "without-checks",
+        }
+    }
+
+    pub fn words(self) -> &'static str {
+        match self {
+            Without::Faults => "without faults",
+            Without::LastChecks => "without the last checks",
+        }
+    }
+}
+
+/// Adds the violations and the failed recovery of a control run. Returns whether there was any. Other limits are left out,
+/// because a busy machine may miss them.
+pub(super) fn adopt(control: &Control, without: Without, evidence: &mut Evidence, results: &mut Results) -> bool {
+    let (folder, words) = (without.folder(), without.words());
     let mut failures = control.evidence.standing();
     failures.retain(|failure| !failure.is_limit() || failure.symptom().is_of_recovery());
     failures.retain(|failure| !evidence.standing().iter().any(|own| own.is_same_bug(failure)));
     for failure in &failures {
-        let summary = format!("{} (in a control run without faults)", failure.summary);
+        let summary = format!("{} (in a control run {words})", failure.summary);
         // Its times and its operations are those of another history.
         evidence.accusations.push(Accusation { summary: summary.clone(), time: None, ..(*failure).clone() });
-        evidence.control_run = Some(folder.to_owned());
+        if without == Without::Faults {
+            evidence.control_run = Some(folder.to_owned());
+        }
         let Some(own) = control.results.checkers.get(&failure.checker) else { continue };
         let original = own.violations.iter().find(|violation| violation.summary == failure.summary);
         let mut explanation =
-            vec![format!("The test also fails without faults. The folder `{folder}` of this run has that run.")];
+            vec![format!("The test also fails {words}. The folder `{folder}` of this run has that run.")];
         explanation.extend(original.into_iter().flat_map(|violation| violation.explanation.clone()));
         let violation =
             Violation { property: failure.property.clone(), summary, explanation, time: None, witness: Witness::None };

@@ -5,6 +5,8 @@
 //! | a program that could not start after a fault | the faults that start programs | the system has lost a file, and the failure counts |
 //! | an action or a change of the members that has stopped working | the same | the system has not recovered |
 //! | any of the `doubts` | no fault | the same |
+//!
+//! If slow last checks may have hidden a late recovery, a control run keeps all faults, and lacks these checks instead.
 
 mod doubts;
 mod failures;
@@ -20,7 +22,8 @@ use crate::{
     test::{Ability, KeepData, RunSpec, Test},
     verdict::{Evidence, Gap, GapKind, Harm, RetryOutcome, Trouble, TroubleKind, Weight},
 };
-use doubts::{Control, Doubts};
+use doubts::{Control, Doubts, hides_failure, needs_run_without_checks};
+use failures::Without;
 use std::{
     fs,
     sync::Arc,
@@ -29,9 +32,8 @@ use std::{
 
 /// Without faults, programs start at other times. So the control run goes on for this long after the time of the failure.
 const MARGIN: Duration = Duration::from_secs(5);
-/// The folders, within that of the test, for the control runs, and for one that has failed.
+/// The folder, within that of the test, for the control runs.
 const FOLDER: &str = "control";
-const FAILED: &str = "without-faults";
 const PASSED: &str = "no program failed to start in a control run without faults, so the rule `set-up` excuses none";
 
 type Ended = Result<(Results, RunDir), Failure>;
@@ -51,9 +53,11 @@ pub async fn run<F: Future<Output = Ended>>(
     let (mut results, folder) = run(test.clone(), faults.clone(), until_verdict).await?;
     let mut evidence = Evidence::read(&folder, &results);
     let before = evidence.clone();
-    let begin = |reason: &str| tell(RunEvent::Warning(format!("{reason}, so the test runs again without faults")));
+    let begin = |reason: &str, without: Without| {
+        tell(RunEvent::Warning(format!("{reason}, so the test runs again {}", without.words())));
+    };
     if let Some(since) = evidence.failed_start {
-        begin("a program may have failed to start after a fault");
+        begin("a program may have failed to start after a fault", Without::Faults);
         let (control, faults) = plan(test.clone(), &faults, since, &folder);
         let nodes = control.node_names();
         let ended = run(control, faults, None).await;
@@ -62,32 +66,44 @@ pub async fn run<F: Future<Output = Ended>>(
         });
         let shown = ended.as_ref().map(|(results, folder)| Evidence::read(folder, results));
         add(shown, uninstalled, since, &mut evidence);
-        end(ended, &folder, &mut evidence, &mut results);
+        end(ended, Without::Faults, &folder, &mut evidence, &mut results);
     }
     let doubts = Doubts::of(&evidence);
     if let Some(reason) = doubts.reason()
         && !evidence.is_interrupted
     {
-        begin(reason);
+        begin(reason, Without::Faults);
         // A leak needs as many requests as the test has made.
         let needed_ms = (Duration::from_nanos(doubts.time) + MARGIN).as_millis() as u64;
         let time_limit_ms = if doubts.time > 0 { needed_ms.max(test.time_limit_ms) } else { test.time_limit_ms };
         let (mut control, _) =
             plan(test.with(|base| Test { pacing: None, time_limit_ms, ..base }), &[], u64::MAX, &folder);
         control.abilities_to_repeat.clone_from(&doubts.suspects);
-        let control = end(run(control, Vec::new(), None).await, &folder, &mut evidence, &mut results);
+        let control = end(run(control, Vec::new(), None).await, Without::Faults, &folder, &mut evidence, &mut results);
         doubts.decide(&test, control.as_ref(), &mut evidence, &mut results);
     }
     let suspects = evidence.retries.iter().filter(|retry| retry.outcome == RetryOutcome::Suspect);
     let requests =
         Vec::from_iter(suspects.map(|retry| retry.ability.clone()).filter(|it| matches!(it, Ability::Request { .. })));
     if !requests.is_empty() && !evidence.is_interrupted {
-        begin("something did not work again after the faults");
+        begin("something did not work again after the faults", Without::Faults);
         // One action may rightly make another impossible.
         let (mut control, kept) = plan(test.clone(), &faults, u64::MAX, &folder);
         control.abilities_to_repeat.clone_from(&requests);
-        if let Some(control) = end(run(control, kept, None).await, &folder, &mut evidence, &mut results) {
+        if let Some(control) =
+            end(run(control, kept, None).await, Without::Faults, &folder, &mut evidence, &mut results)
+        {
             evidence.decide_suspects(&requests, &control.evidence.retries);
+        }
+    }
+    if needs_run_without_checks(&test, &evidence) {
+        begin("the last checks took longer than --recovery", Without::LastChecks);
+        let mut control = test.with(|base| Test { out: folder.path().join(FOLDER), ..base });
+        control.skips_last_checks = true;
+        let ended = run(control, faults.clone(), None).await;
+        let control = end(ended, Without::LastChecks, &folder, &mut evidence, &mut results);
+        if control.is_some_and(|control| control.has_decided_recovery()) {
+            evidence.gaps.retain(|gap| !hides_failure(gap));
         }
     }
     if evidence != before {
@@ -121,12 +137,18 @@ fn plan(test: RunSpec, faults: &[PlannedFault], failure_ns: u64, folder: &RunDir
 }
 
 /// Counts the failures of a control run, and deletes it if it has none. Returns it if it can decide anything.
-fn end(ended: Ended, test: &RunDir, evidence: &mut Evidence, results: &mut Results) -> Option<Control> {
+fn end(
+    ended: Ended,
+    without: Without,
+    test: &RunDir,
+    evidence: &mut Evidence,
+    results: &mut Results,
+) -> Option<Control> {
     let control = ended.ok().map(|(results, run)| (Control { evidence: Evidence::read(&run, &results), results }, run));
     if let Some((control, run)) = &control
-        && evidence.control_run.is_none()
-        && failures::adopt(control, FAILED, evidence, results)
-        && let Err(error) = fs::rename(run.path(), test.path().join(FAILED))
+        && !test.path().join(without.folder()).exists()
+        && failures::adopt(control, without, evidence, results)
+        && let Err(error) = fs::rename(run.path(), test.path().join(without.folder()))
     {
         results.warnings.push(format!("the control run was not kept: {error}"));
     }

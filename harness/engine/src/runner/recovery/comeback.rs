@@ -4,6 +4,7 @@ use super::{
     damage,
     final_reads::{FinalReads, Reader, Sessions, Unanswered, acknowledged, keys},
     pacing::Pacing,
+    usual_errors::UsualErrors,
 };
 use crate::{
     checker::{Backlog, Record, Rounds},
@@ -14,7 +15,7 @@ use crate::{
     mask::plain,
     runner::{Clients, check::fail_over::Leaders, workload::clients::told},
     span::Span,
-    verdict::{Gap, RecoveryFailure, Rule, Shortfall, Topic, Weight},
+    verdict::{Gap, GapKind, RecoveryFailure, Rule, Shortfall, Topic, Weight},
     world::{ProcessState, WorldError},
 };
 use std::{
@@ -37,7 +38,7 @@ pub(crate) struct Shortfalls {
     /// Those that fail the recovery limit.
     pub failures: Vec<RecoveryFailure>,
     /// Those that a correct system may have, too.
-    pub remarks: Vec<String>,
+    pub remarks: Vec<Gap>,
 }
 
 /// Waits until each of these nodes is ready, and returns a failure for each that is not. `healing` is the time at which the
@@ -134,10 +135,10 @@ pub(crate) async fn read_finally(
     let mut readers = readers(cluster, clients, leaders, limit, rounds);
     leave_out_replicas(cluster, clients, &mut readers).await;
     let (mut reads, mut shortfalls) = (reads.to_vec(), Shortfalls::default());
-    let mut pacing = Pacing::new(limit);
+    let (mut pacing, usual) = (Pacing::new(limit), UsualErrors::of(&clients.history));
     let sessions = Sessions::new(cluster.test().limited_rate());
     loop {
-        let round = FinalReads::new(clients, &reads, first, limit);
+        let round = FinalReads::new(clients, &reads, first, limit, &usual);
         let (unanswered, unread) = (round.ask(&readers, &sessions, stop).await?, round.unread());
         if !unread.is_empty() {
             shortfalls.note_unread(clients, &unread, &unanswered);
@@ -174,6 +175,7 @@ pub(crate) async fn read_finally(
             break;
         }
     }
+    shortfalls.remarks.extend(usual.remark().filter(|_| shortfalls.failures.is_empty()));
     Ok(shortfalls)
 }
 
@@ -226,7 +228,7 @@ impl Shortfalls {
             let failure = Shortfall::RefusedReads.failure_of(cluster.test().role_name(node), sentence);
             self.failures.push(failure.with_error(error));
         } else {
-            self.remarks.push(sentence);
+            self.remarks.push(Gap::remark(GapKind::Operations, sentence, false));
         }
     }
 }

@@ -261,8 +261,7 @@ impl Drain {
             rate.add(!is_delivery(take));
         }
         let outcome = if sample.is_surely_worse() { RetryOutcome::Suspect } else { RetryOutcome::Undecided };
-        let error =
-            format!("{} requests got nothing from `{name}`, but then a new client got an item", sample.late.trials);
+        let error = format!("{} requests got nothing from `{name}`, although items were waiting", sample.late.trials);
         Some(Retry { time: Some(stall.end), ..Retry::new(Ability::Consumers, outcome, error) })
     }
 }

@@ -88,7 +88,7 @@ pub(crate) struct FinalReads<'a> {
     /// The positions of these reads.
     unread: Mutex<BTreeSet<usize>>,
     next_process: Mutex<ProcessId>,
-    usual: UsualErrors<'a>,
+    usual: &'a UsualErrors<'a>,
 }
 
 /// The state that the clients of one [`Reader`] share.
@@ -102,9 +102,14 @@ struct Asking {
 }
 
 impl<'a> FinalReads<'a> {
-    pub fn new(clients: &'a Clients, reads: &'a [Invocation], first: ProcessId, patience: Duration) -> FinalReads<'a> {
+    pub fn new(
+        clients: &'a Clients,
+        reads: &'a [Invocation],
+        first: ProcessId,
+        patience: Duration,
+        usual: &'a UsualErrors<'a>,
+    ) -> FinalReads<'a> {
         let unread = Mutex::new((0..reads.len()).collect());
-        let usual = UsualErrors::of(&clients.history);
         FinalReads { clients, reads, patience, unread, next_process: Mutex::new(first), usual }
     }
 
@@ -293,7 +298,7 @@ impl<'a> FinalReads<'a> {
         let patience = self.patience_with(reader);
         asking.failures >= FAILURES_MIN
             && asking.last_success.elapsed() > patience + self.clients.counts.longest_start()
-            && (patience.is_zero() || !self.usual.explain(asking.failures as usize, &asking.left.error))
+            && (patience.is_zero() || !self.usual.grant_more_time(asking.failures as usize, &asking.left.error))
     }
 
     /// Returns a new process with this home.

@@ -34,7 +34,7 @@ pub(super) fn judge(history: &[Operation], phases: &[Range<u64>], recovery: u64)
     if latest.silence > recovery / WAIT_PARTS {
         let waited = Span(Duration::from_secs(latest.silence.div_ceil(1_000_000_000)));
         retry.outcome = RetryOutcome::Suspect;
-        retry.error = format!("they got nothing for another {waited} in all, although items were waiting");
+        retry.error = format!("no item came for another {waited} in all, although items were waiting");
     }
     retry
 }

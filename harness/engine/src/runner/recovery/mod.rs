@@ -113,7 +113,7 @@ impl TestRun<'_> {
     }
 
     /// Waits until the healed part of the cluster serves, and returns how long that took.
-    async fn await_core(&self, core: &Core, clients: &Clients) -> Result<Duration, NotServed> {
+    async fn await_core(&self, core: &Core, usual: &UsualErrors<'_>) -> Result<Duration, NotServed> {
         if self.test.has_probes() || !self.test.wait().is_zero() {
             self.watchers.phase(Phase::Recovery);
         }
@@ -126,8 +126,7 @@ impl TestRun<'_> {
         }
         let timeout = Duration::from_millis(self.test.operation_timeout_ms);
         let (kind, homes) = (self.workload.kind(), core.homes);
-        let usual = UsualErrors::of(&clients.history);
-        let persistence = Persistence { limit, rate: self.test.limited_rate(), usual: Some(&usual) };
+        let persistence = Persistence { limit, rate: self.test.limited_rate(), usual: Some(usual) };
         let served = await_service(&**self.system, kind, &core.nodes, homes, timeout, persistence);
         tokio::select! {
             served = served => served.map_err(|error| {
@@ -174,7 +173,8 @@ struct Recovery<'a> {
 
 impl Recovery<'_> {
     async fn await_service(&mut self) {
-        let mut served = pin!(self.run.await_core(&self.core, self.clients));
+        let usual = UsualErrors::of(&self.clients.history);
+        let mut served = pin!(self.run.await_core(&self.core, &usual));
         // The idle clients may hold all connections that a server allows. First one for each node makes room, and then all do.
         let recovery = Duration::from_millis(self.run.test.recovery_ms);
         let mut result = None;
@@ -189,8 +189,11 @@ impl Recovery<'_> {
             Some(result) => result,
             None => served.await,
         };
-        if let Err(error) = &self.served {
-            self.failures.push(Shortfall::NotServing.failure(error.sentence.clone()).with_error(&error.error));
+        match &self.served {
+            Ok(_) => self.progress.gaps.extend(usual.remark()),
+            Err(error) => {
+                self.failures.push(Shortfall::NotServing.failure(error.sentence.clone()).with_error(&error.error))
+            }
         }
     }
 
@@ -251,7 +254,10 @@ impl Recovery<'_> {
 
     /// Runs the last audit of a database, and the system's own check.
     async fn audit(&mut self) -> Result<(), RunError> {
-        let TestRun { cluster, system, run, interrupt, .. } = self.run;
+        let TestRun { cluster, system, run, interrupt, test, .. } = self.run;
+        if test.skips_last_checks {
+            return Ok(());
+        }
         self.progress.gaps.extend(self.run.audit_finally(&self.core.names).await);
         let first = cluster.spec(&cluster.nodes()[0]);
         let Some(check) = system.capabilities().inspector.own_check(first, &run.history()) else { return Ok(()) };

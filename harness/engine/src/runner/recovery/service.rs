@@ -130,7 +130,8 @@ pub(crate) async fn await_service(
                 }
                 // A start that has failed would take as long again.
                 let next = start.elapsed() + if is_ready { Duration::ZERO } else { took };
-                if next >= limit + starting && !usual.is_some_and(|usual| usual.explain(failures, &last.error)) {
+                if next >= limit + starting && !usual.is_some_and(|usual| usual.grant_more_time(failures, &last.error))
+                {
                     break;
                 }
                 // The attempts before the limit stay close together, so that a late recovery still counts.

@@ -3,7 +3,13 @@
 //!
 //! The median number of failures between two successes decides, because the few long outages of faults do not change it.
 
-use crate::{checker::is_served, history::Operation, mask::masked, store::HistoryWriter};
+use crate::{
+    checker::is_served,
+    history::Operation,
+    mask::masked,
+    store::HistoryWriter,
+    verdict::{Gap, Topic},
+};
 use std::{
     collections::{BTreeMap, BTreeSet},
     mem,
@@ -21,17 +27,32 @@ pub(crate) struct UsualErrors<'a> {
     history: &'a HistoryWriter,
     /// Most tests never ask for it.
     limits: OnceLock<BTreeMap<String, usize>>,
+    /// The first error for which the system has got more than the time for recovery.
+    overdue: OnceLock<String>,
 }
 
 impl<'a> UsualErrors<'a> {
     pub fn of(history: &'a HistoryWriter) -> UsualErrors<'a> {
-        UsualErrors { history, limits: OnceLock::new() }
+        UsualErrors { history, limits: OnceLock::new(), overdue: OnceLock::new() }
     }
 
     /// Returns whether chance explains so many failures in a row, of which the last has this error.
     pub fn explain(&self, failures: usize, error: &str) -> bool {
         let limits = self.limits.get_or_init(|| limits(&self.history.so_far()));
         limits.get(&masked(error)).is_some_and(|limit| failures < *limit)
+    }
+
+    /// The same after the time for recovery, which the verdict then has to say.
+    pub fn grant_more_time(&self, failures: usize, error: &str) -> bool {
+        let is_granted = self.explain(failures, error);
+        if is_granted {
+            self.overdue.get_or_init(|| error.to_owned());
+        }
+        is_granted
+    }
+
+    pub fn remark(&self) -> Option<Gap> {
+        Some(Gap::skipped(Topic::UsualError, &format!(" ({}); raise --recovery", self.overdue.get()?)))
     }
 }
 

@@ -142,8 +142,6 @@ impl ClientActors<'_> {
         let leaders = Leaders::of(cluster, clients.clock);
         let read = comeback::read_finally(cluster, &clients, &leaders, (&reads, next_process), interrupt).await;
         let shortfalls = read.map_err(|error| RunError::of_clients(run, error))?;
-        let remark = |sentence| Gap::remark(GapKind::Operations, sentence, false);
-        let gaps = shortfalls.remarks.into_iter().map(remark).collect();
-        Ok(Unfinished { failures: shortfalls.failures, retries: Vec::new(), gaps })
+        Ok(Unfinished { failures: shortfalls.failures, retries: Vec::new(), gaps: shortfalls.remarks })
     }
 }

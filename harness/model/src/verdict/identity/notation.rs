@@ -2,7 +2,11 @@
 //! this notation is a file format and must not change. It uses no sentence of a violation.
 
 use super::{Identity, needs_place, says};
-use crate::{checker::objects::WrongAnswer, mask::masked, symptom::RECOVERY};
+use crate::{
+    checker::objects::WrongAnswer,
+    mask::{HttpError, masked},
+    symptom::RECOVERY,
+};
 use nix::sys::signal::Signal;
 use std::fmt;
 
@@ -12,6 +16,8 @@ pub(super) const STATEMENT: &str = "assert ";
 pub(super) const SIGNAL: &str = "SIG";
 const LINE_BEFORE: &str = "after ";
 const DIED: &str = " died of ";
+const STATUS: &str = "status ";
+const NO_STATUS: &str = "no status";
 
 /// The facts that tell the failures of one command apart. Each `message` is masked output of that command.
 pub enum CommandFailure<'a> {
@@ -53,11 +59,27 @@ pub(crate) fn after_line(message: &str, line: &str) -> String {
     format!("{message} [{LINE_BEFORE}{}]", line.replace('*', ""))
 }
 
-/// Returns a property with the status of HTTP that the system has answered, if there is one.
-pub(crate) fn with_status(property: &str, status: Option<u16>) -> String {
-    match status {
-        Some(status) => after_line(property, &format!("status {status}")),
-        None => property.to_owned(),
+/// Returns a property with the answer of HTTP that the system has given, or with the words that it has given none.
+pub(crate) fn with_answer(property: &str, answer: Option<&HttpError>) -> String {
+    match answer {
+        Some(HttpError { status, text }) => after_line(property, format!("{STATUS}{status}: {text}").trim_end()),
+        None => after_line(property, NO_STATUS),
+    }
+}
+
+/// Returns a property with only the status of its answer, as stored entries may have it.
+pub(super) fn without_text(property: &str) -> Option<String> {
+    let (start, line) = split_at_line(property)?;
+    let (status, _) = line.split_once(':').filter(|_| line.starts_with(STATUS))?;
+    Some(after_line(start, status))
+}
+
+/// Returns the words of the system or of a script in a property.
+pub(super) fn quoted_in(property: &str) -> Option<&str> {
+    let (_, line) = split_at_line(property).filter(|(_, line)| *line != NO_STATUS)?;
+    match line.strip_prefix(STATUS) {
+        Some(answer) => Some(answer.split_once(':')?.1),
+        None => Some(line),
     }
 }
 

@@ -117,8 +117,7 @@ impl Measure<'_> {
             if is_over || (has_failure && self.asked.is_empty() && !self.load.follows_checks()) || !self.load.may_run()
             {
                 let decided = standings.into_iter().filter(|standing| standing.is_final).map(|standing| standing.retry);
-                let told =
-                    decided.filter(|retry| retry.outcome != RetryOutcome::Worked || self.is_asked(&retry.ability));
+                let told = decided.filter(|retry| !retry.is_as_before() || self.is_asked(&retry.ability));
                 return told.map(|retry| self.unless_checks_explain(retry)).collect();
             }
             self.load.changed(Duration::from_nanos(self.clock.now() - begun)).await;

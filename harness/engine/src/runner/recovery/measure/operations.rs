@@ -3,7 +3,7 @@
 use super::{
     Calm,
     conflicts::{Aborts, Changes},
-    series::{Answer, Failure, Series, Try, failures},
+    series::{Answer, Failure, Series, Try, failures, median},
 };
 use crate::{
     checker::is_served,
@@ -12,7 +12,10 @@ use crate::{
     statistics::Rate,
     test::Ability,
 };
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    mem,
+};
 
 /// Fewer requests say nothing about who serves them.
 const REQUESTS_MIN: usize = 10;
@@ -43,6 +46,10 @@ struct Workload {
     tail: TriesByNode,
     /// The failures before the first fault.
     before: BTreeMap<Option<String>, Rate>,
+    /// The times of the successes then.
+    early_times: Vec<u64>,
+    /// Their median.
+    usual_time: Option<u64>,
     counts: BTreeMap<Option<String>, usize>,
     has_succeeded: bool,
     /// The last try, if it has failed under a fault.
@@ -76,6 +83,7 @@ impl Kinds {
             kind.has_succeeded |= operation.outcome == Outcome::Ok;
             if attempt.ended < first_fault {
                 kind.before.entry(node.clone()).or_default().add(attempt.failure().is_some());
+                kind.early_times.extend(attempt.time_of_success());
             }
             kind.last_failure = None;
             if attempt.begun >= last_heal {
@@ -89,6 +97,7 @@ impl Kinds {
             Vec::from_iter(workload.iter().filter(|operation| operation.end_time.is_some_and(|end| end < first_fault)));
         for (kind, workload) in &mut all.kinds {
             workload.is_served_at_each_node = is_served_at_each_node(kind, &early);
+            workload.usual_time = median(mem::take(&mut workload.early_times));
         }
         all
     }
@@ -156,6 +165,7 @@ impl Workload {
             ability: Ability::Operation { function: function.clone(), only_reads: *only_reads, node: node.clone() },
             tries: tries.get(node).cloned().unwrap_or_default(),
             before: self.before.get(node).copied().unwrap_or_default(),
+            usual_time: self.usual_time,
             count: self.counts.get(node).copied().unwrap_or_default(),
             is_awaited: false,
             has_reached_server: true,
@@ -182,6 +192,7 @@ impl Workload {
             ability: Ability::Operation { function: function.clone(), only_reads: *only_reads, node },
             tries,
             before: best.copied().unwrap_or_default(),
+            usual_time: self.usual_time,
             count: self.counts.values().copied().max().unwrap_or_default(),
             is_awaited: self.last_failure.is_some(),
             has_reached_server: true,

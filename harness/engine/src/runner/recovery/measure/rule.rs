@@ -8,9 +8,13 @@
 use super::{
     Calm,
     conflicts::CONFLICT_SHARE,
-    series::{Answer, Failure, Series, Try, failures},
+    series::{Answer, Failure, Series, Try, failures, median},
 };
-use crate::verdict::{Retry, RetryOutcome, Sample};
+use crate::{
+    span::Span,
+    verdict::{Retry, RetryOutcome, Sample, Slowdown},
+};
+use std::time::Duration;
 
 /// The usual size of a pool of connections. So many tries meet each connection, and so many may fail to replace them all.
 const POOL: usize = 10;
@@ -33,6 +37,11 @@ const SAMPLE_OF_FAILURES: u32 = 20;
 const SUCCESSES_PER_CONFLICT: u32 = 5;
 /// A sample also ends after this many times the time for recovery.
 const OVERTIME: u64 = 4;
+
+/// A kind is slow if it takes this many times as long as before, and so many ns more. Less may come from cold caches, from more
+/// data, or from other programs on the machine.
+const SLOWDOWN_FACTOR: u64 = 10;
+const SLOWDOWN_MIN: u64 = 100_000_000;
 
 /// The outcome of a kind so far.
 pub(super) struct Standing {
@@ -59,8 +68,11 @@ pub(super) fn judge(all: &[Series], calm: &Calm, now: u64, is_sampled: impl Fn(&
                 Standing { retry: Retry { is_slow: is_delay, ..retry(series, outcome, Some(failure)) }, is_final: true }
             }
             None if is_sampled(series) => judge.sample(),
-            None if series.left_key.is_none() && judge.has_passed(is_load_enough) => {
-                Standing { retry: retry(series, RetryOutcome::Worked, None), is_final: true }
+            None if series.left_key.is_none()
+                && judge.has_passed(is_load_enough)
+                && judge.slowdown(|_| true).is_none() =>
+            {
+                Standing { retry: judge.passed(), is_final: true }
             }
             None => judge.sample(),
         });
@@ -140,6 +152,28 @@ impl<'a> Judge<'a> {
         credit.is_enough() && (was_in_time || self.counts().is_tolerable())
     }
 
+    /// Conflicts do not keep the load running, but the verdict names them if they have become more frequent.
+    fn passed(&self) -> Retry {
+        let tries = self.after_faults().iter();
+        let late = failures(tries.filter(|attempt| matches!(attempt.failure(), None | Some(Failure::Conflict))));
+        let sample = Sample { before: self.series.before, late };
+        if !sample.is_surely_worse() {
+            return retry(self.series, RetryOutcome::Worked, None);
+        }
+        let last = self.after_faults().iter().rfind(|attempt| attempt.failure() == Some(Failure::Conflict));
+        Retry { sample: Some(sample), ..retry(self.series, RetryOutcome::Contended, last) }
+    }
+
+    /// Compares the last successes among some of the tries after the faults with those before them.
+    fn slowdown(&self, is_wanted: impl Fn(&Try) -> bool) -> Option<Slowdown> {
+        let times =
+            self.after_faults().iter().rev().filter(|attempt| is_wanted(attempt)).filter_map(Try::time_of_success);
+        let (before, late) = (self.series.usual_time?, median(times.take(self.quota.max(POOL)))?);
+        let rounded = |ns: u64| Span(Duration::from_millis(ns.div_ceil(1_000_000)));
+        let is_slow = late > SLOWDOWN_FACTOR * before + SLOWDOWN_MIN;
+        is_slow.then(|| Slowdown { before: rounded(before), late: rounded(late) })
+    }
+
     fn counts(&self) -> Sample {
         let tries = self.after_faults();
         let has_silence = tries.iter().any(|attempt| attempt.failure() == Some(Failure::Silence));
@@ -194,6 +228,7 @@ impl<'a> Judge<'a> {
             retry: Retry {
                 sample: Some(sample),
                 is_slow: longest > self.calm.recovery,
+                slowdown: self.slowdown(|attempt| self.is_late(attempt)).filter(|_| outcome == RetryOutcome::Worked),
                 ..retry(self.series, outcome, self.series.last_failure())
             },
             is_final,

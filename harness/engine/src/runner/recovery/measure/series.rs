@@ -11,6 +11,8 @@ pub(crate) struct Series {
     pub tries: Vec<Try>,
     /// The failures before the first fault.
     pub before: Rate,
+    /// The median time of its successes then.
+    pub usual_time: Option<u64>,
     /// The number of its tries in the workload, which shows how often it comes.
     pub count: usize,
     /// Whether the load has to wait for it, even if it has not failed since the last fault.
@@ -61,9 +63,19 @@ pub(crate) enum Failure {
 impl Series {
     /// Creates a series from all tries of a run.
     pub fn new(ability: Ability, tries: Vec<Try>, calm: &Calm) -> Series {
-        let before = failures(tries.iter().filter(|attempt| attempt.ended < calm.first_fault()));
+        let early = tries.iter().filter(|attempt| attempt.ended < calm.first_fault());
+        let (before, usual_time) = (failures(early.clone()), median(early.filter_map(Try::time_of_success)));
         let count = tries.iter().filter(|attempt| attempt.begun < calm.pause.end).count();
-        Series { ability, tries, before, count, is_awaited: false, has_reached_server: true, left_key: None }
+        Series {
+            ability,
+            tries,
+            before,
+            usual_time,
+            count,
+            is_awaited: false,
+            has_reached_server: true,
+            left_key: None,
+        }
     }
 
     pub fn since(&self, time: u64) -> &[Try] {
@@ -87,12 +99,23 @@ impl Try {
         }
     }
 
+    pub fn time_of_success(&self) -> Option<u64> {
+        (self.answer == Answer::Success).then(|| self.ended - self.begun)
+    }
+
     pub fn error(&self) -> &str {
         match &self.answer {
             Answer::Failure(_, error) => error,
             _ => "",
         }
     }
+}
+
+/// Returns the lower one of two medians.
+pub(super) fn median(times: impl IntoIterator<Item = u64>) -> Option<u64> {
+    let mut times = Vec::from_iter(times);
+    let middle = times.len().checked_sub(1)? / 2;
+    Some(*times.select_nth_unstable(middle).1)
 }
 
 /// Counts the failures among the tries that have ended.

@@ -129,12 +129,16 @@ fn only_clients_that_abort_each_other_may_all_fail() {
 }
 
 #[test]
-fn rare_conflicts_do_not_keep_the_load_running_and_frequent_ones_get_a_note() {
+fn rare_conflicts_do_not_keep_the_load_running_and_new_ones_get_a_note() {
     for seed in 0..50 {
         let test = Test { seed, rate: 40, fault: 19 * SECOND, failure: Failure::Conflict };
         let with = |share| test.run(|since| if since.is_some() { share } else { 0.0 }, false);
         let (retry, tries) = with(0.07);
-        assert!(retry.outcome == RetryOutcome::Worked && tries < 400, "{test:?}: {tries} tries");
+        assert!(matches!(retry.outcome, RetryOutcome::Worked | RetryOutcome::Contended), "{test:?}: {retry:?}");
+        assert!(tries < 400, "{test:?}: {tries} tries");
+        let early_fault = Test { fault: 10 * SECOND, ..test };
+        let (retry, _) = early_fault.run(|since| if since.is_some() { 0.13 } else { 0.0 }, false);
+        assert_eq!(retry.outcome, RetryOutcome::Contended, "{test:?}");
         assert_eq!(with(0.5).0.outcome, RetryOutcome::Contended, "{test:?}");
     }
 }

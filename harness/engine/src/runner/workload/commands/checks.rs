@@ -11,7 +11,7 @@ use crate::{
     span::Span,
     system::Endings,
     test::CommandKind::{self, Anytime, Eventually, Finally},
-    verdict::{Gap, GapKind, Retry, RetryOutcome},
+    verdict::{Gap, Retry, RetryOutcome, Topic},
 };
 use std::{io, sync::atomic::Ordering::Relaxed, time::Duration};
 
@@ -34,7 +34,7 @@ impl<'a> CommandRunner<'a> {
     pub(super) fn last_commands(&self) -> Vec<&'a str> {
         let kinds: &[CommandKind] =
             if lock(&self.state).has_unfinished { &[Eventually] } else { &[Finally, Eventually] };
-        let mut checks = self.endings(kinds);
+        let mut checks = if self.has_last_checks() { self.endings(kinds) } else { Vec::new() };
         if self.cluster.activity.are_commands_stopped.load(Relaxed) {
             checks.splice(0..0, self.commands.of(&[Anytime]));
         }
@@ -50,16 +50,14 @@ impl<'a> CommandRunner<'a> {
             && !lock(&self.state).is_walking
     }
 
-    /// Returns a remark if the checks have outlasted the time for recovery while a driver was not known to work.
+    /// Returns a remark if the checks have outlasted the time for recovery while a driver was not known to work. If that has
+    /// failed, a run without the checks decides.
     pub(super) fn unobserved_recovery(&self, took: Duration) -> Option<Gap> {
         let recovery = Duration::from_millis(self.cluster.test().recovery_ms);
-        let driver = lock(&self.state).tries.last_failed().filter(|_| took > recovery)?;
-        let (took, recovery) = (Span(Duration::from_secs(took.as_secs())), Span(recovery));
-        let sentence = format!(
-            "the last checks took {took}, and no driver ran meanwhile, so {driver} may have needed more than {recovery} \
-             to work again; let the checks fail with an expected error instead of waiting"
-        );
-        Some(Gap::remark(GapKind::Operations, sentence, false))
+        let heal = self.cluster.activity.last_heal().filter(|_| took > recovery)?;
+        let (command, has_failed) = lock(&self.state).tries.not_working_since(heal)?;
+        let detail = format!(", which took {}; raise --recovery", Span(Duration::from_secs(took.as_secs())));
+        Some(Gap::skipped(Topic::UnobservedRecovery { command, has_failed }, &detail))
     }
 
     /// Runs commands one by one at the healed nodes. Returns false if one of them did not end in time.
