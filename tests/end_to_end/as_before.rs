@@ -224,19 +224,42 @@ node = { command = ['sh', '-c', 'mkdir /tmp/{name} || date +%s >/tmp/again; exec
 
 #[test]
 #[ignore = "needs a sandbox"]
-fn a_slow_check_hides_no_late_recovery() {
-    let service = |seconds: u32| {
+fn a_last_check_hides_no_late_recovery() {
+    let service = |seconds: u32, check: &str| {
         let description = "commands.expected = ['busy']
 node = { command = ['sh', '-c', 'mkdir /tmp/{name} || date +%s >/tmp/again; exec sleep 999'], ready = ['true'] }";
         let driver = format!(
             "[ $(($(date +%s) - $(cat /tmp/again 2>/dev/null || echo 0))) -gt {seconds} ] || {{ echo busy; exit 1; }}"
         );
-        (machine(description, &[("serial_driver_a", &driver), ("eventually_a", "sleep 20")]), "--rate 10")
+        let driver = format!("[ ! -e /tmp/removed ] || {{ echo busy; exit 1; }}; {driver}");
+        (machine(description, &[("serial_driver_a", &driver), ("eventually_a", check)]), "--rate 10")
     };
-    let said = simulate(service(15), 1, 3);
-    assert!(said.contains("raise --recovery (in a control run without the last checks)"), "{said}");
-    let said = simulate(service(2), 1, 0);
+    for (seconds, check, seed) in [(15, "sleep 20", 0), (7, "sleep 3.5", 0), (999, ": >/tmp/removed", 1)] {
+        let said = simulate(service(seconds, check), seed, 3);
+        assert!(said.contains("raise --recovery (in a control run without the last checks)"), "{said}");
+    }
+    let said = simulate(service(2, "sleep 20"), 1, 0);
     assert!(said.contains("runs again without the last checks") && !said.contains("recovered late"), "{said}");
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn the_check_of_a_system_file_hides_no_late_recovery() {
+    let (system, options) = operations("0 <= since < 16");
+    let system =
+        system.replace("system.toml", "[node]", "[cluster]\ncheck = ['sh', '-c', 'sleep 20; echo valid']\n[node]");
+    assert!(simulate((system, options), 0, 3).contains("without the last checks"));
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn each_driver_that_does_not_recover_is_named() {
+    let description = "commands.expected = ['busy']
+node = { command = ['sh', '-c', 'mkdir /tmp/{name} || : >/tmp/again; exec sleep 999'], ready = ['true'] }";
+    let driver = "[ ! -e /tmp/again ] || { echo busy; exit 1; }";
+    let system = machine(description, &[("parallel_driver_a", driver), ("parallel_driver_b", driver)]);
+    let said = simulate((system, "--rate 10"), 0, 3);
+    assert!(["a", "b"].iter().all(|name| said.contains(&format!("parallel_driver_{name} did not work"))), "{said}");
 }
 
 #[test]

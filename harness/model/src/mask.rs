@@ -177,7 +177,7 @@ pub struct HttpError {
 
 impl HttpError {
     /// A client may cut a long text at a place that depends on the words which change from run to run.
-    const CHARACTERS_MAX: usize = 60;
+    const CHARACTERS_MAX: usize = 200;
 
     /// Returns the first one that an error quotes.
     pub(crate) fn find(error: &str) -> Option<HttpError> {
@@ -185,9 +185,7 @@ impl HttpError {
         let is_key = |word: &Word<'_>| has(BEFORE_STATUS, word.text) || has(CODES, word.text);
         let at = 1 + words.windows(2).position(|pair| is_key(&pair[0]) && is_error_status(pair[1].text))?;
         let rest = String::from_iter(words[at..].iter().flat_map(|word| [word.text, word.gap]).skip(1));
-        // A client puts its own remarks in parentheses.
-        let line = rest.lines().next().and_then(|line| line.split(" (").next()).unwrap_or_default();
-        let line = line.trim_start_matches([':', ',', ' ']);
+        let line = rest.lines().next().unwrap_or_default().trim_start_matches([':', ',', ' ']);
         let text = String::from_iter(masked(line).chars().take(Self::CHARACTERS_MAX));
         Some(HttpError { status: words[at].text.parse().ok()?, text: text.trim_end().to_owned() })
     }

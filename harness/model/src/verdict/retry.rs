@@ -62,6 +62,8 @@ pub enum RetryOutcome {
     Undecided,
     /// It has failed more often than before, but only beside changes of the same keys.
     Contended,
+    /// It has worked in time, unless the time of the last checks counts. A run without them has to decide.
+    Unobserved,
     /// A fault was not undone, so nothing is demanded.
     NotHealed,
     /// The workload has not come to it again, or too seldom.
@@ -125,6 +127,11 @@ impl Retry {
             RetryOutcome::NotRepeatable => (Weight::Remark, "it does no better without faults"),
             RetryOutcome::SlowAnyway => {
                 return remark(format!("{ability} was slow at the end ({error}), but it is slow without faults, too"));
+            }
+            RetryOutcome::Unobserved => {
+                return remark(format!(
+                    "{ability} may have recovered late, because it was not tried during the last checks"
+                ));
             }
             RetryOutcome::Undecided => (Weight::Remark, "its tries are too few to rule out chance"),
             RetryOutcome::Contended => (Weight::Remark, "its failures may be conflicts between clients; lower --rate"),
@@ -213,6 +220,18 @@ impl Evidence {
             }
         }
         self.retries.push(retry);
+    }
+
+    /// Takes back the notes about the recoveries that a run without the last checks has observed. If that run has a failure,
+    /// its accusation takes their place.
+    pub fn decide_unobserved(&mut self, control: &[Retry]) {
+        let is_clear = |other: &Retry| matches!(other.outcome, RetryOutcome::Worked | RetryOutcome::Failed);
+        let is_decided = |retry: &mut Retry| {
+            let mut alike = control.iter().filter(|other| other.ability.key() == retry.ability.key());
+            retry.outcome == RetryOutcome::Unobserved && alike.all(is_clear)
+        };
+        let closed = Vec::from_iter(self.retries.extract_if(.., is_decided).filter_map(|retry| retry.gap()));
+        self.gaps.retain(|gap| !closed.contains(gap));
     }
 
     /// Decides the suspects among these abilities by the retries of a control run.

@@ -173,6 +173,13 @@ mod tests {
         assert!(broken.covers(&with("error 13: HTTP Error 500: pool 812 is empty")));
         assert!(!broken.covers(&with("status 502: pool 7 is empty")));
         assert!(!broken.covers(&with("status 500: the disk is full")) && !with("status 500").covers(&broken));
+        let json = |message| {
+            let fields =
+                r#""timestamp":"2020-01-05T13:20:38","status":500,"error":"Internal Server Error","path":"/kv""#;
+            let error = format!(r#"status 500 {{{fields},"message":"failed ({message})"}}"#);
+            Shortfall::NotServing.failure(String::new()).with_error(&error).accusation().origin.identity
+        };
+        assert!(!json("no index").covers(&json("no pool")));
         assert!(!broken.covers(&silent) && !silent.covers(&broken) && Identity::Outage.covers(&broken));
         let health = |error| Identity::of_health("Health of web", error);
         assert!(!health("status 500").covers(&health("status 502")) && !health("").covers(&health("status 502")));
@@ -187,7 +194,7 @@ mod tests {
         for (error, names_it) in [
             ("status 500 database is locked", true),
             ("HTTP Error 500: Internal Server Error", false),
-            ("status 500 (the client gives it no meaning)", false),
+            ("an unclear answer (it has no meaning): status 500", false),
             ("the connection was refused", false),
         ] {
             let outage = Shortfall::NotServing.failure(String::new()).with_error(error).accusation().origin.identity;

@@ -31,7 +31,6 @@ pub enum Topic {
     FailedAfterChecks { ability: Ability },
     StaysSlow { key: String },
     UsualError,
-    UnobservedRecovery { command: String, has_failed: bool },
     UnknownMembers,
     OnlyHealth,
     NoHealthCheck { roles: Vec<String> },
@@ -107,9 +106,6 @@ impl fmt::Display for Topic {
             Topic::StaysSlow { key } => &format!("`{key}` stayed much slower than before the faults"),
             Topic::UsualError => {
                 "the system got more than the time for recovery, because it gave only an error that is usual for it"
-            }
-            Topic::UnobservedRecovery { command, .. } => {
-                &format!("{command} may have recovered late, because no driver runs during the last checks")
             }
             Topic::UnknownMembers => "a change of the members was not undone, so not every node had to recover",
             Topic::OnlyHealth => {

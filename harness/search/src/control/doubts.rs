@@ -3,7 +3,7 @@
 use crate::{
     checker::Results,
     history::Outcome,
-    test::{Ability, HEALTH, Test},
+    test::{Ability, CommandKind, HEALTH, RunSpec, Test},
     verdict::{
         Accusation, End, Evidence, Gap, GapKind, Identity, Origin, Retry, RetryOutcome, Rule, Shortfall, Topic, Weight,
         has_outcome,
@@ -30,23 +30,17 @@ pub(super) struct Control {
     pub evidence: Evidence,
 }
 
-impl Control {
-    /// Returns whether it has shown of each request that it works again in time, or that it does not.
-    pub fn has_decided_recovery(&self) -> bool {
-        let is_decided = |retry: &Retry| matches!(retry.outcome, RetryOutcome::Worked | RetryOutcome::Failed);
-        self.evidence.retries.iter().all(is_decided) && !self.evidence.gaps.iter().any(hides_failure)
-    }
-}
-
-/// Returns whether a gap says that a driver had failed before slow checks.
-pub(super) fn hides_failure(gap: &Gap) -> bool {
-    matches!(gap.kind, GapKind::Skipped { topic: Topic::UnobservedRecovery { has_failed: true, .. } })
-}
-
-/// No driver goes on after a walk, and a failure makes the question needless.
-pub(super) fn needs_run_without_checks(test: &Test, evidence: &Evidence) -> bool {
+/// Returns whether the last checks may have hidden that something has not recovered: by their time, or by removing its data.
+pub(super) fn needs_run_without_checks(test: &RunSpec, evidence: &Evidence) -> bool {
+    let kinds = [CommandKind::Finally, CommandKind::Eventually];
+    let has_scripts = test.commands.as_ref().is_some_and(|commands| !commands.of(&kinds).is_empty());
+    let may_be_hidden = |retry: &Retry| match retry.outcome {
+        RetryOutcome::Unobserved => true,
+        RetryOutcome::NotRepeatable => has_scripts && matches!(retry.ability, Ability::Command { .. }),
+        _ => false,
+    };
     let has_passed = evidence.standing().is_empty() && evidence.troubles.is_empty() && !evidence.is_interrupted;
-    has_passed && test.walk.is_none() && evidence.gaps.iter().any(hides_failure)
+    has_passed && !test.skips_last_checks && evidence.retries.iter().any(may_be_hidden)
 }
 
 /// Returns the node of a gap about an exit with 0, and the rule that has excused that exit.

@@ -6,7 +6,7 @@
 //! | an action or a change of the members that has stopped working | the same | the system has not recovered |
 //! | any of the `doubts` | no fault | the same |
 //!
-//! If slow last checks may have hidden a late recovery, a control run keeps all faults, and lacks these checks instead.
+//! If the last checks may have hidden a late recovery, a control run keeps all faults, and lacks these checks instead.
 
 mod doubts;
 mod failures;
@@ -22,7 +22,7 @@ use crate::{
     test::{Ability, KeepData, RunSpec, Test},
     verdict::{Evidence, Gap, GapKind, Harm, RetryOutcome, Trouble, TroubleKind, Weight},
 };
-use doubts::{Control, Doubts, hides_failure, needs_run_without_checks};
+use doubts::{Control, Doubts, needs_run_without_checks};
 use failures::Without;
 use std::{
     fs,
@@ -47,6 +47,15 @@ pub async fn run<F: Future<Output = Ended>>(
     faults: Vec<PlannedFault>,
     observer: Option<Arc<dyn Observer>>,
     run: impl Fn(RunSpec, Vec<PlannedFault>, Option<Arc<dyn Observer>>) -> F,
+) -> Ended {
+    run_with_controls(test, faults, observer, &run).await
+}
+
+async fn run_with_controls<F: Future<Output = Ended>>(
+    test: RunSpec,
+    faults: Vec<PlannedFault>,
+    observer: Option<Arc<dyn Observer>>,
+    run: &impl Fn(RunSpec, Vec<PlannedFault>, Option<Arc<dyn Observer>>) -> F,
 ) -> Ended {
     let tell = |event| observer.iter().for_each(|observer| observer.observe(&event));
     let until_verdict = observer.clone().map(|observer| Arc::new(UntilVerdict(observer)) as Arc<dyn Observer>);
@@ -97,13 +106,12 @@ pub async fn run<F: Future<Output = Ended>>(
         }
     }
     if needs_run_without_checks(&test, &evidence) {
-        begin("the last checks took longer than --recovery", Without::LastChecks);
+        begin("the last checks may have hidden a late recovery", Without::LastChecks);
         let mut control = test.with(|base| Test { out: folder.path().join(FOLDER), ..base });
         control.skips_last_checks = true;
-        let ended = run(control, faults.clone(), None).await;
-        let control = end(ended, Without::LastChecks, &folder, &mut evidence, &mut results);
-        if control.is_some_and(|control| control.has_decided_recovery()) {
-            evidence.gaps.retain(|gap| !hides_failure(gap));
+        let ended = Box::pin(run_with_controls(control, faults.clone(), None, run)).await;
+        if let Some(control) = end(ended, Without::LastChecks, &folder, &mut evidence, &mut results) {
+            evidence.decide_unobserved(&control.evidence.retries);
         }
     }
     if evidence != before {

@@ -64,7 +64,8 @@ impl TestRun<'_> {
         let core = self.core(core.unwrap_or_else(|| self.certain_members(progress)));
         let kept = mem::take(&mut *lock(&self.cluster.activity.kept_clients));
         let served = Ok(Duration::ZERO);
-        let mut recovery = Recovery { run: self, clients, progress, core, kept, served, failures: Vec::new() };
+        let mut recovery =
+            Recovery { run: self, clients, progress, core, kept, served, failures: Vec::new(), checks: Duration::ZERO };
 
         recovery.await_service().await;
         if !recovery.await_health().await {
@@ -169,6 +170,8 @@ struct Recovery<'a> {
     kept: Kept,
     served: Result<Duration, NotServed>,
     failures: Vec<RecoveryFailure>,
+    /// The time that the user's last checks have taken.
+    checks: Duration,
 }
 
 impl Recovery<'_> {
@@ -229,6 +232,7 @@ impl Recovery<'_> {
         self.failures.extend(unfinished.failures);
         self.progress.retries.extend(unfinished.retries);
         self.progress.gaps.extend(unfinished.gaps);
+        self.checks += unfinished.checks;
         Ok(())
     }
 
@@ -262,6 +266,7 @@ impl Recovery<'_> {
         let first = cluster.spec(&cluster.nodes()[0]);
         let Some(check) = system.capabilities().inspector.own_check(first, &run.history()) else { return Ok(()) };
         let skipped = |why: &str| CheckResult::not_judged(format!("the check did not run: {why}"));
+        let begun = cluster.now();
         let result = if self.failures.is_empty() {
             self.clients.history.flush().map_err(|error| self.run.history_error(error))?;
             unless_interrupted(interrupt, check).await.unwrap_or_else(|| skipped("the test was interrupted"))
@@ -270,6 +275,7 @@ impl Recovery<'_> {
             skipped("the cluster had not recovered")
         };
         self.progress.own_check = Some(result);
+        self.checks += cluster.now() - begun;
         Ok(())
     }
 
@@ -279,7 +285,10 @@ impl Recovery<'_> {
             return Ok(());
         }
         let (asked, end) = (&run.test.abilities_to_repeat, self.progress.workload_end.unwrap_or_default());
-        let calm = &self.calm(end, Duration::from_millis(run.test.recovery_ms));
+        let calm = &mut self.calm(end, Duration::from_millis(run.test.recovery_ms));
+        if asked.is_empty() && faults.iter().any(|fault| fault.healed.is_some()) {
+            calm.checks = self.checks.as_nanos() as u64;
+        }
         // The user needs the data as it is, and the verdict cannot get worse.
         let damage = run.auditor().and_then(|auditor| integrity::failure(auditor.so_far(), run.test, faults));
         let has_violation = damage.is_some() || self.progress.early_stop.is_some();

@@ -18,7 +18,7 @@ use crate::{
     test::Test,
     verdict::{End, Gap, Judged, RecoveryFailure, Retry, Trouble},
 };
-use std::{collections::BTreeMap, convert::Infallible, future::pending, io, sync::Arc};
+use std::{collections::BTreeMap, convert::Infallible, future::pending, io, sync::Arc, time::Duration};
 use tokio::sync::watch::Receiver;
 
 /// The commands that have not succeeded, by the position of their invocation in the history.
@@ -177,4 +177,6 @@ pub(crate) struct Unfinished {
     /// The checks that the system has not served in the time for recovery.
     pub retries: Vec<Retry>,
     pub gaps: Vec<Gap>,
+    /// The time that the user's checks have taken.
+    pub checks: Duration,
 }

@@ -142,6 +142,6 @@ impl ClientActors<'_> {
         let leaders = Leaders::of(cluster, clients.clock);
         let read = comeback::read_finally(cluster, &clients, &leaders, (&reads, next_process), interrupt).await;
         let shortfalls = read.map_err(|error| RunError::of_clients(run, error))?;
-        Ok(Unfinished { failures: shortfalls.failures, retries: Vec::new(), gaps: shortfalls.remarks })
+        Ok(Unfinished { failures: shortfalls.failures, gaps: shortfalls.remarks, ..Unfinished::default() })
     }
 }

@@ -11,7 +11,7 @@ use serde_json::Value;
 
 /// The statuses that say that a request was executed. 202 only promises it.
 const SUCCESS: [u16; 3] = [200, 201, 204];
-const CHARACTERS_QUOTED: usize = 200;
+const CHARACTERS_QUOTED: usize = 300;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Meaning {
@@ -90,12 +90,21 @@ fn body(response: &Response) -> Result<String, CallError> {
 
 pub fn quoted(response: &Response) -> String {
     let body = String::from_utf8_lossy(&response.body);
+    let body = if body.trim_start().starts_with('<') { without_tags(&body) } else { body.into_owned() };
     let words = body.split_whitespace().flat_map(|word| [' '].into_iter().chain(word.chars()));
     format!("status {}{}", response.status, String::from_iter(words.take(CHARACTERS_QUOTED)))
 }
 
+/// The markup of an error page would take the place of its message.
+fn without_tags(page: &str) -> String {
+    let is_code = |tag: &str| ["style", "script"].iter().any(|name| tag.to_ascii_lowercase().starts_with(name));
+    let parts = page.split('<').filter_map(|part| part.split_once('>')).filter(|(tag, _)| !is_code(tag));
+    Vec::from_iter(parts.map(|(_, text)| text)).join(" ")
+}
+
+/// The words of the system come last, because the identity of a finding has all that follows the status.
 pub fn unclear(why: &str, response: &Response) -> CallError {
-    CallError::Unclear(format!("{} ({why})", quoted(response)))
+    CallError::Unclear(format!("an unclear answer ({why}): {}", quoted(response)))
 }
 
 impl Request {
@@ -171,5 +180,16 @@ fn decoded(value: &Value) -> Option<Value> {
         Value::Null => Some(Value::Null),
         Value::Array(elements) => elements.iter().map(decoded).collect(),
         text => Some(parsed(&String::from_utf8_lossy(&BASE64_STANDARD.decode(text.as_str()?).ok()?))),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_error_page_keeps_only_its_text() {
+        let page = "<!DOCTYPE HTML><html><STYLE>p { top: 0 }</STYLE><p class=a>Message:</p>the index is corrupt</html>";
+        assert_eq!(Vec::from_iter(without_tags(page).split_whitespace()).join(" "), "Message: the index is corrupt");
     }
 }

@@ -10,6 +10,8 @@ pub(crate) struct Calm {
     faults: Vec<Range<u64>>,
     /// The time of the final checks. It does not count, because many programs notice a broken connection only when they use it.
     pub pause: Range<u64>,
+    /// The part of that pause which a run without the user's checks would not have.
+    pub checks: u64,
     pub recovery: u64,
 }
 
@@ -26,7 +28,7 @@ impl Calm {
 
     pub(super) fn of_periods(faults: Vec<Range<u64>>, pause: Range<u64>, recovery: u64) -> Calm {
         assert!(!faults.is_empty(), "something has to divide the earlier tries from the later ones");
-        Calm { faults, pause, recovery }
+        Calm { faults, pause, checks: 0, recovery }
     }
 
     pub fn first_fault(&self) -> u64 {

@@ -110,12 +110,15 @@ impl Measure<'_> {
         let begun = self.clock.now();
         loop {
             let standings = self.standings();
-            // One failure decides the verdict, but a control run has to answer each question.
+            // One failure decides the verdict. But another kind may fail from another bug, and a control run has to answer each
+            // question.
             let has_failure =
                 standings.iter().any(|standing| standing.is_final && standing.retry.outcome == RetryOutcome::Failed);
             let is_over = standings.iter().all(|standing| standing.is_final);
-            if is_over || (has_failure && self.asked.is_empty() && !self.load.follows_checks()) || !self.load.may_run()
-            {
+            let do_others_work =
+                standings.iter().all(|standing| standing.is_final || standing.retry.outcome == RetryOutcome::Worked);
+            let is_enough = has_failure && do_others_work && self.asked.is_empty() && !self.load.follows_checks();
+            if is_over || is_enough || !self.load.may_run() {
                 let decided = standings.into_iter().filter(|standing| standing.is_final).map(|standing| standing.retry);
                 let told = decided.filter(|retry| !retry.is_as_before() || self.is_asked(&retry.ability));
                 return told.map(|retry| self.unless_checks_explain(retry)).collect();

@@ -61,7 +61,7 @@ pub(super) fn judge(all: &[Series], calm: &Calm, now: u64, is_sampled: impl Fn(&
     for series in all {
         let own_quota = (quota * series.count / busiest.count.max(1)).max(QUOTA_MIN);
         let judge = Judge { series, calm, now, quota: own_quota };
-        standings.push(match judge.forbidden_failure() {
+        let mut standing = match judge.forbidden_failure() {
             Some(failure) => {
                 let is_delay = failure.failure() == Some(Failure::Delay);
                 let outcome = if is_delay { RetryOutcome::Suspect } else { RetryOutcome::Failed };
@@ -75,7 +75,11 @@ pub(super) fn judge(all: &[Series], calm: &Calm, now: u64, is_sampled: impl Fn(&
                 Standing { retry: judge.passed(), is_final: true }
             }
             None => judge.sample(),
-        });
+        };
+        if standing.is_final && standing.retry.is_as_before() && judge.is_unobserved() {
+            standing.retry = retry(series, RetryOutcome::Unobserved, None);
+        }
+        standings.push(standing);
     }
     standings
 }
@@ -150,6 +154,28 @@ impl<'a> Judge<'a> {
             was_in_time |= credit.is_enough() && !self.is_late(attempt);
         }
         credit.is_enough() && (was_in_time || self.counts().is_tolerable())
+    }
+
+    /// Returns whether a kind has passed only after the last checks, and would be late if their time counted.
+    fn is_unobserved(&self) -> bool {
+        let (tries, Calm { pause, checks, recovery, .. }) = (self.after_faults(), self.calm);
+        if *checks == 0 || tries.last().is_none_or(|last| last.begun < pause.end) {
+            return false;
+        }
+        let mut credit = Credit::new(self.quota, Sample { before: self.series.before, ..Sample::default() });
+        let (mut working_since, mut has_passed_earlier) = (None, false);
+        for attempt in tries.iter().filter(|attempt| attempt.answer != Answer::Open) {
+            credit.add(attempt);
+            if credit.balance == 0.0 {
+                (working_since, has_passed_earlier) = (None, false);
+            } else {
+                working_since.get_or_insert(attempt.begun);
+                has_passed_earlier |= credit.is_enough() && attempt.begun < pause.end;
+            }
+        }
+        let Some(since) = working_since.filter(|_| !has_passed_earlier) else { return false };
+        let waited = self.calm.load_between(self.calm.last_heal(), since.max(pause.end));
+        waited <= *recovery && waited + checks > *recovery
     }
 
     /// Conflicts do not keep the load running, but the verdict names them if they have become more frequent.

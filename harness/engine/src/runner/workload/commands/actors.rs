@@ -15,7 +15,7 @@ use crate::{
     test::{CommandKind, Commands, Test},
     verdict::{Gap, Harm, Judged, Topic, Trouble},
 };
-use std::{collections::BTreeSet, convert::Infallible, io, mem};
+use std::{collections::BTreeSet, convert::Infallible, io, mem, time::Duration};
 
 impl ActorKind for Commands {
     fn create<'a>(&'a self, setting: Setting<'a>) -> Result<Box<dyn Actors + 'a>, RunError> {
@@ -98,13 +98,12 @@ impl Actors for CommandRunner<'_> {
             let failures = exits::hangs(&lock(&self.state).ends);
             let retries = mem::take(&mut lock(&self.state).tries.unserved_checks);
             let has_recovered = failures.is_empty() && retries.is_empty();
-            let mut gaps =
-                Vec::from_iter(self.unobserved_recovery(self.cluster.now() - begun).filter(|_| has_recovered));
-            gaps.extend(self.await_children().await);
+            let checks = if self.has_last_checks() { self.cluster.now() - begun } else { Duration::ZERO };
+            let gaps = Vec::from_iter(self.await_children().await);
             if let Some(walk) = self.cluster.test().walk.as_ref().filter(|_| has_recovered) {
                 self.walk(walk, clients, &mut process).await.map_err(|error| self.run_error(error))?;
             }
-            Ok(Unfinished { failures, retries, gaps })
+            Ok(Unfinished { failures, retries, gaps, checks })
         })
     }
 

@@ -8,10 +8,9 @@ use crate::{
     history::{EventType, ProcessId},
     lock,
     runner::Clients,
-    span::Span,
     system::Endings,
     test::CommandKind::{self, Anytime, Eventually, Finally},
-    verdict::{Gap, Retry, RetryOutcome, Topic},
+    verdict::{Retry, RetryOutcome},
 };
 use std::{io, sync::atomic::Ordering::Relaxed, time::Duration};
 
@@ -48,16 +47,6 @@ impl<'a> CommandRunner<'a> {
             && self.has_had_faults()
             && self.cluster.profile().has_server
             && !lock(&self.state).is_walking
-    }
-
-    /// Returns a remark if the checks have outlasted the time for recovery while a driver was not known to work. If that has
-    /// failed, a run without the checks decides.
-    pub(super) fn unobserved_recovery(&self, took: Duration) -> Option<Gap> {
-        let recovery = Duration::from_millis(self.cluster.test().recovery_ms);
-        let heal = self.cluster.activity.last_heal().filter(|_| took > recovery)?;
-        let (command, has_failed) = lock(&self.state).tries.not_working_since(heal)?;
-        let detail = format!(", which took {}; raise --recovery", Span(Duration::from_secs(took.as_secs())));
-        Some(Gap::skipped(Topic::UnobservedRecovery { command, has_failed }, &detail))
     }
 
     /// Runs commands one by one at the healed nodes. Returns false if one of them did not end in time.

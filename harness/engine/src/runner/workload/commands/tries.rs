@@ -59,19 +59,6 @@ impl Tries {
         self.unexpected.iter().map(gap).collect()
     }
 
-    /// Returns the name of a command that is not known to work after this time, and whether its last try has failed. Without
-    /// a failure, the success of any command is enough.
-    pub fn not_working_since(&self, heal: Instant) -> Option<(String, bool)> {
-        let has_failed = |tries: &Answers| matches!(tries.last_key_value(), Some((_, (_, Answer::Failure(..)))));
-        let has_worked =
-            |tries: &Answers| tries.values().any(|(end, answer)| *answer == Answer::Success && *end >= heal);
-        if let Some((ability, _)) = self.all.iter().find(|(_, tries)| has_failed(tries)) {
-            return Some((ability.key(), true));
-        }
-        let (ability, _) = self.all.iter().find(|(ability, _)| !self.endless.contains(&ability.key()))?;
-        (!self.all.values().any(has_worked)).then(|| (ability.key(), false))
-    }
-
     fn is_open(&self, started: &Started<'_>) -> bool {
         let tries = self.all.get(&started.ability(None));
         tries
