@@ -163,19 +163,18 @@ impl<'a> Judge<'a> {
             return false;
         }
         let mut credit = Credit::new(self.quota, Sample { before: self.series.before, ..Sample::default() });
-        let (mut working_since, mut has_passed_earlier) = (None, false);
+        let (mut doubtful_until, mut has_passed_earlier) = (pause.end, false);
         for attempt in tries.iter().filter(|attempt| attempt.answer != Answer::Open) {
             credit.add(attempt);
             if credit.balance == 0.0 {
-                (working_since, has_passed_earlier) = (None, false);
+                doubtful_until = doubtful_until.max(attempt.begun);
+                has_passed_earlier = false;
             } else {
-                working_since.get_or_insert(attempt.begun);
                 has_passed_earlier |= credit.is_enough() && attempt.begun < pause.end;
             }
         }
-        let Some(since) = working_since.filter(|_| !has_passed_earlier) else { return false };
-        let waited = self.calm.load_between(self.calm.last_heal(), since.max(pause.end));
-        waited <= *recovery && waited + checks > *recovery
+        let waited = self.calm.load_between(self.calm.last_heal(), doubtful_until);
+        !has_passed_earlier && waited <= *recovery && waited + checks > *recovery
     }
 
     /// Conflicts do not keep the load running, but the verdict names them if they have become more frequent.
