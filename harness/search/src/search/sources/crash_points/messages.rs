@@ -29,7 +29,8 @@ use std::{
 
 /// The trials take turns among these ways.
 const WAYS: [Way; 4] = [Way::Break, Way::Kill, Way::Hold, Way::Pause];
-const FAULTS_MAX: usize = 12;
+/// With more, a finding would take too many trials to shrink.
+const FAULTS_MAX: usize = 32;
 /// A message with so many hits in the corpus comes in most trials.
 const FREQUENT_HITS: usize = 4;
 /// A fault needs less than this time from its cue until it waits for its message.
