@@ -234,7 +234,7 @@ node = { command = ['sh', '-c', 'mkdir /tmp/{name} || date +%s >/tmp/again; exec
         let driver = format!("[ ! -e /tmp/removed ] || {{ echo busy; exit 1; }}; {driver}");
         (machine(description, &[("serial_driver_a", &driver), ("eventually_a", check)]), "--rate 10")
     };
-    for (seconds, check, seed) in [(15, "sleep 20", 0), (7, "sleep 3.5", 0), (999, ": >/tmp/removed", 1)] {
+    for (seconds, check, seed) in [(15, "sleep 20", 0), (6, "sleep 3.5", 0), (999, ": >/tmp/removed", 1)] {
         let said = simulate(service(seconds, check), seed, 3);
         assert!(said.contains("raise --recovery (in a control run without the last checks)"), "{said}");
     }
