@@ -234,12 +234,31 @@ node = { command = ['sh', '-c', 'mkdir /tmp/{name} || date +%s >/tmp/again; exec
         let driver = format!("[ ! -e /tmp/removed ] || {{ echo busy; exit 1; }}; {driver}");
         (machine(description, &[("serial_driver_a", &driver), ("eventually_a", check)]), "--rate 10")
     };
-    for (seconds, check, seed) in [(15, "sleep 20", 0), (6, "sleep 3.5", 0), (999, ": >/tmp/removed", 1)] {
+    let (removal, repair) = (": >/tmp/removed", "rm /tmp/again");
+    for (seconds, check, seed) in [(15, "sleep 20", 0), (6, "sleep 3.5", 0), (999, removal, 1), (999, repair, 1)] {
         let said = simulate(service(seconds, check), seed, 3);
         assert!(said.contains("raise --recovery (in a control run without the last checks)"), "{said}");
     }
     let said = simulate(service(2, "sleep 20"), 1, 0);
-    assert!(said.contains("runs again without the last checks") && !said.contains("recovered late"), "{said}");
+    assert!(said.contains("runs again without the last checks") && !said.contains("only after the last"), "{said}");
+    // No driver runs between this fault and the check, so none fails.
+    let said = simulate(service(999, repair), 0, 0);
+    assert!(said.contains("a check that repairs the system") && !said.contains("runs again"), "{said}");
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn each_http_error_of_an_outage_is_named() {
+    for (error_of_cas, errors) in [("the pool is empty", 1), ("the index is corrupt", 0)] {
+        let server = format!(
+            "store, restarted = through_n1(on_disk()), is_restarted()
+errors = {{'write': 'the index is corrupt', 'cas': '{error_of_cas}'}}
+serve(lambda it: error(11, 'status 500 ' + errors[it['type']]) if restarted and it['type'] in errors else store(it))"
+        );
+        let said = simulate((SmallSystem::new(&server), "--workload register --rate 60 --concurrency 4"), 1, 3);
+        assert_eq!(said.matches("had another error").count(), errors, "{said}");
+        assert!(said.contains(error_of_cas) && said.contains("remaining checks of recovery"), "{said}");
+    }
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! The verdict on the rule that each kind of request must do as well after the faults as before them.
 
 use super::{
-    Accusation, Evidence, Gap, GapKind, Sample, Shortfall, Topic, Weight,
+    Accusation, Evidence, Gap, GapKind, RecoveryFailure, Sample, Shortfall, Topic, Weight,
     identity::notation::{after_line, with_answer},
     sample::sum,
 };
@@ -23,7 +23,10 @@ pub struct Retry {
     pub outcome: RetryOutcome,
     /// The error of its last failure.
     pub error: String,
-    /// The time of that failure, in ns since the start of the workload.
+    /// The key that has not accepted a change again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key: Option<String>,
+    /// The time of its last failure, in ns since the start of the workload.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub time: Option<u64>,
     /// The counts that decide. Without them, it has had a failure that it must never have without faults.
@@ -62,8 +65,12 @@ pub enum RetryOutcome {
     Undecided,
     /// It has failed more often than before, but only beside changes of the same keys.
     Contended,
-    /// It has worked in time, unless the time of the last checks counts. A run without them has to decide.
+    /// It has worked only after the last checks, and was failing before them, or would be late if their time counted. A run
+    /// without them has to decide.
     Unobserved,
+    /// It has worked, but was not tried between the last fault and the last checks. Most runs that end in a fault have this
+    /// outcome, and nothing in them has failed, so it causes no second run.
+    FollowedChecks,
     /// A fault was not undone, so nothing is demanded.
     NotHealed,
     /// The workload has not come to it again, or too seldom.
@@ -84,6 +91,7 @@ impl Retry {
             ability,
             outcome,
             error: error.into(),
+            key: None,
             time: None,
             sample: None,
             is_slow: false,
@@ -107,16 +115,26 @@ impl Retry {
         Some(format!("{} tries failed, and {} without faults", words(late), words(before)))
     }
 
+    /// The key depends on the seed, so messages have it and identities do not.
+    fn error_with_key(&self) -> String {
+        match &self.key {
+            Some(key) => format!("{}, for the key {key}", self.error),
+            None => self.error.clone(),
+        }
+    }
+
     fn gap(&self) -> Option<Gap> {
         let kind = GapKind::Skipped { topic: Topic::NotWorkingAgain { key: self.ability.key() } };
-        let Retry { ability, error, .. } = self;
+        let (ability, error) = (&self.ability, self.error_with_key());
         let remark = |sentence: String| Some(Gap::new(kind.clone(), Weight::Remark, sentence));
         let (weight, reason) = match self.outcome {
             RetryOutcome::Failed => return None,
             RetryOutcome::Worked => {
                 let Slowdown { before, late } = self.slowdown?;
-                let sentence =
-                    format!("{ability} stayed slow: it took {late} at the end, and {before} before the faults");
+                let sentence = format!(
+                    "{ability} stayed slow: it took {late} at the end, and {before} before the faults; \
+                     --deterministic rules out a busy machine"
+                );
                 return Some(Gap::new(
                     GapKind::Skipped { topic: Topic::StaysSlow { key: ability.key() } },
                     Weight::Remark,
@@ -130,9 +148,10 @@ impl Retry {
             }
             RetryOutcome::Unobserved => {
                 return remark(format!(
-                    "{ability} may have recovered late, because it was not tried during the last checks"
+                    "{ability} worked again only after the last checks, which may have hidden an outage; test without them, too"
                 ));
             }
+            RetryOutcome::FollowedChecks => return Some(Gap::skipped(Topic::RecoveryAfterChecks, "")),
             RetryOutcome::Undecided => (Weight::Remark, "its tries are too few to rule out chance"),
             RetryOutcome::Contended => (Weight::Remark, "its failures may be conflicts between clients; lower --rate"),
             RetryOutcome::NotHealed => (Weight::Remark, "a fault was not undone"),
@@ -153,7 +172,8 @@ impl Retry {
         let counts = self.counts().map(|counts| format!(" ({counts})")).unwrap_or_default();
         let sentence = format!(
             "{} did not work again in the time for recovery: {}{counts}; if it only needs longer, raise --recovery",
-            self.ability, self.error
+            self.ability,
+            self.error_with_key()
         );
         // One script may have many checks.
         let (key, error) = (self.ability.key(), &self.error);
@@ -165,6 +185,18 @@ impl Retry {
             Ability::Watcher { .. } | Ability::Consumers => key,
         };
         Shortfall::Worse.failure_of(&subject, sentence).accusation()
+    }
+
+    /// Returns the outage that an operation shows in a cluster that does not serve, if HTTP answers each late try with an error.
+    pub fn outage(&self) -> Option<RecoveryFailure> {
+        let Retry { ability: ability @ Ability::Operation { .. }, error, .. } = self else { return None };
+        let late = self.sample?.late;
+        let has_failed = matches!(self.outcome, RetryOutcome::Failed | RetryOutcome::Suspect);
+        if !has_failed || late.shown < late.trials {
+            return None;
+        }
+        let sentence = format!("the cluster did not serve again, and {ability} had another error: {error}");
+        Some(Shortfall::NotServing.failure(sentence).with_error(error)).filter(|outage| outage.answer.is_some())
     }
 
     /// Returns this suspect as the retries of a control run decide it.
@@ -214,7 +246,8 @@ impl Evidence {
                 == (retry.outcome, retry.is_as_before(), retry.ability.key())
         };
         if !self.retries.iter().any(is_like) {
-            self.gaps.extend(retry.gap());
+            let gap = retry.gap().filter(|gap| !self.gaps.contains(gap));
+            self.gaps.extend(gap);
             if retry.outcome == RetryOutcome::Failed {
                 self.accusations.push(retry.accusation());
             }
@@ -224,13 +257,22 @@ impl Evidence {
 
     /// Takes back the notes about the recoveries that a run without the last checks has observed. If that run has a failure,
     /// its accusation takes their place.
-    pub fn decide_unobserved(&mut self, control: &[Retry]) {
+    pub fn decide_unobserved(&mut self, control: &Evidence) {
+        let lacks_fault = |gap: &Gap| {
+            matches!(gap.kind, GapKind::Faults | GapKind::IdleNemesis { .. })
+                && self.gaps.iter().all(|own| own.kind != gap.kind)
+        };
+        if control.gaps.iter().any(lacks_fault) {
+            return;
+        }
         let is_clear = |other: &Retry| matches!(other.outcome, RetryOutcome::Worked | RetryOutcome::Failed);
         let is_decided = |retry: &mut Retry| {
-            let mut alike = control.iter().filter(|other| other.ability.key() == retry.ability.key());
-            retry.outcome == RetryOutcome::Unobserved && alike.all(is_clear)
+            let mut alike = control.retries.iter().filter(|other| other.ability.key() == retry.ability.key());
+            matches!(retry.outcome, RetryOutcome::Unobserved | RetryOutcome::FollowedChecks) && alike.all(is_clear)
         };
-        let closed = Vec::from_iter(self.retries.extract_if(.., is_decided).filter_map(|retry| retry.gap()));
+        let mut closed = Vec::from_iter(self.retries.extract_if(.., is_decided).filter_map(|retry| retry.gap()));
+        // Several kinds may share one note.
+        closed.retain(|gap| self.retries.iter().all(|retry| retry.gap().as_ref() != Some(gap)));
         self.gaps.retain(|gap| !closed.contains(gap));
     }
 
@@ -269,6 +311,17 @@ mod tests {
             evidence.decide_suspects(&suspects, &[Retry::new(test("a"), fails, ""), Retry::new(test("b"), second, "")]);
             let judgement = judge(&evidence);
             assert!(judgement.exit == exit && judgement.reason.contains(named), "{judgement:?}");
+        }
+    }
+
+    #[test]
+    fn only_a_second_run_with_the_same_faults_takes_back_a_note_about_the_last_checks() {
+        let idle = Gap::new(GapKind::IdleNemesis { nemesis: "kill".to_owned() }, Weight::ProvesNothing, "no kill");
+        for (gaps, notes) in [(vec![], 0), (vec![idle], 1)] {
+            let mut evidence = Evidence::default();
+            evidence.add_retry(Retry::new(test("a"), RetryOutcome::Unobserved, ""));
+            evidence.decide_unobserved(&Evidence { gaps, ..Evidence::default() });
+            assert_eq!(evidence.gaps.len(), notes);
         }
     }
 

@@ -31,6 +31,8 @@ pub enum Topic {
     FailedAfterChecks { ability: Ability },
     StaysSlow { key: String },
     UsualError,
+    RecoveryAfterChecks,
+    ChecksAfterOutage,
     UnknownMembers,
     OnlyHealth,
     NoHealthCheck { roles: Vec<String> },
@@ -106,6 +108,12 @@ impl fmt::Display for Topic {
             Topic::StaysSlow { key } => &format!("`{key}` stayed much slower than before the faults"),
             Topic::UsualError => {
                 "the system got more than the time for recovery, because it gave only an error that is usual for it"
+            }
+            Topic::RecoveryAfterChecks => {
+                "after the last fault, the last checks came before the load, so a check that repairs the system would hide an outage"
+            }
+            Topic::ChecksAfterOutage => {
+                "the remaining checks of recovery were left out after a failure, so another one may be unseen"
             }
             Topic::UnknownMembers => "a change of the members was not undone, so not every node had to recover",
             Topic::OnlyHealth => {

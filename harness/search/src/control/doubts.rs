@@ -30,7 +30,7 @@ pub(super) struct Control {
     pub evidence: Evidence,
 }
 
-/// Returns whether the last checks may have hidden that something has not recovered: by their time, or by removing its data.
+/// Returns whether the last checks may have hidden that something has not recovered: by their time, or by changing data.
 pub(super) fn needs_run_without_checks(test: &RunSpec, evidence: &Evidence) -> bool {
     let kinds = [CommandKind::Finally, CommandKind::Eventually];
     let has_scripts = test.commands.as_ref().is_some_and(|commands| !commands.of(&kinds).is_empty());

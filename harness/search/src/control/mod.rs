@@ -6,7 +6,7 @@
 //! | an action or a change of the members that has stopped working | the same | the system has not recovered |
 //! | any of the `doubts` | no fault | the same |
 //!
-//! If the last checks may have hidden a late recovery, a control run keeps all faults, and lacks these checks instead.
+//! If the last checks may have hidden an outage, a control run keeps all faults, and lacks these checks instead.
 
 mod doubts;
 mod failures;
@@ -106,12 +106,12 @@ async fn run_with_controls<F: Future<Output = Ended>>(
         }
     }
     if needs_run_without_checks(&test, &evidence) {
-        begin("the last checks may have hidden a late recovery", Without::LastChecks);
+        begin("the last checks may have hidden an outage", Without::LastChecks);
         let mut control = test.with(|base| Test { out: folder.path().join(FOLDER), ..base });
         control.skips_last_checks = true;
         let ended = Box::pin(run_with_controls(control, faults.clone(), None, run)).await;
         if let Some(control) = end(ended, Without::LastChecks, &folder, &mut evidence, &mut results) {
-            evidence.decide_unobserved(&control.evidence.retries);
+            evidence.decide_unobserved(&control.evidence);
         }
     }
     if evidence != before {

@@ -36,7 +36,7 @@ use crate::{
             clients::told,
         },
     },
-    verdict::{Gap, GapKind, RecoveryFailure, RetryOutcome, Shortfall, Topic, Weight},
+    verdict::{Gap, GapKind, RecoveryFailure, Retry, RetryOutcome, Shortfall, Topic, Weight},
 };
 use measure::{Calm, Measure};
 use requests::is_open_change;
@@ -71,6 +71,7 @@ impl TestRun<'_> {
         if !recovery.await_health().await {
             // The later checks would fail for the same reason.
             recovery.failures.clear();
+            recovery.progress.gaps.push(Gap::skipped(Topic::ChecksAfterOutage, ""));
             recovery.conclude();
             return Ok(());
         }
@@ -84,7 +85,7 @@ impl TestRun<'_> {
         recovery.await_laggards().await;
         recovery.compare_replicas().await;
         recovery.audit().await?;
-        Box::pin(recovery.measure(generator)).await?;
+        Box::pin(recovery.measure_requests(generator)).await?;
         recovery.watch_supervised().await;
         Box::pin(recovery.measure_health()).await?;
         recovery.conclude();
@@ -279,10 +280,28 @@ impl Recovery<'_> {
         Ok(())
     }
 
-    async fn measure(&mut self, generator: Box<dyn Generator>) -> Result<(), RunError> {
-        let (run, clock, faults) = (self.run, self.clients.clock, &self.progress.faults);
-        if !self.failures.is_empty() || run.is_interrupted() {
+    async fn measure_requests(&mut self, generator: Box<dyn Generator>) -> Result<(), RunError> {
+        if self.failures.is_empty() {
+            let retries = self.measure(generator).await?;
+            self.progress.retries.extend(retries);
             return Ok(());
+        }
+        self.progress.gaps.push(Gap::skipped(Topic::ChecksAfterOutage, ""));
+        // Users accept an outage by its answer, so each further answer has to be a failure, too.
+        if self.failures.iter().any(|failure| failure.answer.is_some()) {
+            for outage in self.measure(generator).await?.iter().filter_map(Retry::outage) {
+                if self.failures.iter().all(|known| known.answer != outage.answer) {
+                    self.failures.push(outage);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    async fn measure(&mut self, generator: Box<dyn Generator>) -> Result<Vec<Retry>, RunError> {
+        let (run, clock, faults) = (self.run, self.clients.clock, &self.progress.faults);
+        if run.is_interrupted() {
+            return Ok(Vec::new());
         }
         let (asked, end) = (&run.test.abilities_to_repeat, self.progress.workload_end.unwrap_or_default());
         let calm = &mut self.calm(end, Duration::from_millis(run.test.recovery_ms));
@@ -306,10 +325,8 @@ impl Recovery<'_> {
                 measure.take(requests).await
             }
         };
-        if let Some(retries) = unless_interrupted(&run.interrupt, measured).await {
-            self.progress.retries.extend(retries.map_err(|error| run.history_error(error))?);
-        }
-        Ok(())
+        let retries = unless_interrupted(&run.interrupt, measured).await.unwrap_or_else(|| Ok(Vec::new()));
+        retries.map_err(|error| run.history_error(error))
     }
 
     /// The time from `idle` until now does not count as time for recovery.

@@ -168,7 +168,7 @@ impl State {
         let budget_s = (self.spent_s + self.unused_s).max(1.0);
         let factor = all as f64 / tried.max(1) as f64;
         let needed = match self.counts_trials {
-            true => plural((self.trials as f64 * factor).ceil() as u64, "trial", "trials"),
+            true => plural(((self.trials as f64 * factor).ceil() as u64).max(self.trials + 1), "trial", "trials"),
             false => whole_seconds(Duration::from_secs_f64(budget_s * factor)).to_string(),
         };
         Some(format!(

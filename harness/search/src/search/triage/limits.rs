@@ -103,7 +103,10 @@ impl Search<'_> {
         saved::keep_run(run.folder, &folder)?;
         let (test, round) = self.recorded(&folder)?;
         saved::write_test(self.variants.first(), &folder, &head, &test, (&round, 1), &TestRules::ONE_RUN)?;
-        self.say(&format!("a limit was missed, and replays have to confirm that: {}", doubt.reason()));
+        self.say(&format!(
+            "a limit was missed, and replays with {MORE_RECOVERY} times the recovery time have to confirm that: {}",
+            doubt.reason()
+        ));
         self.begin_replays(&doubt)?;
         self.state.doubts.push(doubt);
         shown.doubt = Some(number);

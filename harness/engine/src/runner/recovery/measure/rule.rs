@@ -76,8 +76,11 @@ pub(super) fn judge(all: &[Series], calm: &Calm, now: u64, is_sampled: impl Fn(&
             }
             None => judge.sample(),
         };
-        if standing.is_final && standing.retry.is_as_before() && judge.is_unobserved() {
-            standing.retry = retry(series, RetryOutcome::Unobserved, None);
+        if standing.is_final
+            && standing.retry.is_as_before()
+            && let Some(outcome) = judge.doubt_from_checks()
+        {
+            standing.retry = retry(series, outcome, None);
         }
         standings.push(standing);
     }
@@ -86,11 +89,11 @@ pub(super) fn judge(all: &[Series], calm: &Calm, now: u64, is_sampled: impl Fn(&
 
 fn retry(series: &Series, outcome: RetryOutcome, failure: Option<&Try>) -> Retry {
     let error = failure.map_or("it has not run since the last fault", Try::error);
-    let error = match &series.left_key {
-        Some(key) if failure.is_some() => format!("{error}, for the key {key}"),
-        _ => error.to_owned(),
-    };
-    Retry { time: failure.map(|failure| failure.ended), ..Retry::new(series.ability.clone(), outcome, error) }
+    Retry {
+        time: failure.map(|failure| failure.ended),
+        key: failure.and(series.left_key.clone()),
+        ..Retry::new(series.ability.clone(), outcome, error)
+    }
 }
 
 fn has_only_rare_conflicts(tries: &[Try]) -> bool {
@@ -156,11 +159,12 @@ impl<'a> Judge<'a> {
         credit.is_enough() && (was_in_time || self.counts().is_tolerable())
     }
 
-    /// Returns whether a kind has passed only after the last checks, and would be late if their time counted.
-    fn is_unobserved(&self) -> bool {
+    /// Returns the outcome of a kind that has passed only after the last checks, if these may have helped it: with their time,
+    /// or by a repair.
+    fn doubt_from_checks(&self) -> Option<RetryOutcome> {
         let (tries, Calm { pause, checks, recovery, .. }) = (self.after_faults(), self.calm);
-        if *checks == 0 || tries.last().is_none_or(|last| last.begun < pause.end) {
-            return false;
+        if *checks == 0 || tries.last()?.begun < pause.end {
+            return None;
         }
         let mut credit = Credit::new(self.quota, Sample { before: self.series.before, ..Sample::default() });
         let (mut doubtful_until, mut has_passed_earlier) = (pause.end, false);
@@ -174,7 +178,24 @@ impl<'a> Judge<'a> {
             }
         }
         let waited = self.calm.load_between(self.calm.last_heal(), doubtful_until);
-        !has_passed_earlier && waited <= *recovery && waited + checks > *recovery
+        let would_be_late = waited <= *recovery && waited + checks > *recovery;
+        if has_passed_earlier {
+            None
+        } else if would_be_late || self.was_failing_before_checks() {
+            Some(RetryOutcome::Unobserved)
+        } else if tries[0].begun >= pause.end {
+            Some(RetryOutcome::FollowedChecks)
+        } else {
+            None
+        }
+    }
+
+    /// Returns whether a try has failed between the last fault and the checks, or between two faults without a later success.
+    fn was_failing_before_checks(&self) -> bool {
+        let earlier = self.series.tries.iter().filter(|attempt| attempt.begun < self.calm.pause.end).rev();
+        earlier
+            .take_while(|attempt| attempt.begun >= self.calm.last_heal() || attempt.answer != Answer::Success)
+            .any(|attempt| attempt.failure().is_some() && self.calm.heal_before(attempt.begun, attempt.ended).is_some())
     }
 
     /// Conflicts do not keep the load running, but the verdict names them if they have become more frequent.
