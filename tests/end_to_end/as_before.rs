@@ -164,6 +164,42 @@ fn only_a_check_that_causes_an_unexpected_failure_excuses_it() {
 
 #[test]
 #[ignore = "needs a sandbox"]
+fn a_harmless_check_excuses_no_failure_of_a_driver_and_one_that_cleans_up_does() {
+    let assertion = r#"echo '{"antithesis_assert": {"message": "the sum is right", "condition": false}}' >>"$ANTITHESIS_OUTPUT_DIR/sdk.jsonl""#;
+    for (failure, code, words) in [
+        (assertion, 1, "the sum is right"),
+        ("echo the sum is wrong; exit 1", 1, "the sum is wrong"),
+        ("while :; do sleep 5; done", 3, "serial_driver_a did not work again"),
+    ] {
+        let said = simulate(after_restart(&format!("[ -e /tmp/again ] || exit 0; {failure}"), ""), 0, code);
+        assert!(said.contains(words), "{said}");
+    }
+    simulate(after_restart(&format!("[ -e /tmp/removed ] || exit 0; {assertion}"), ": >/tmp/removed"), 0, 0);
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_node_is_not_accused_of_requests_for_data_that_a_check_has_removed() {
+    let service = |complaint: &str, condition: &str| {
+        let server = format!(
+            "mkdir /tmp/$1 || : >/tmp/again; until [ -e /tmp/asked ]; do sleep 0.5; done; {complaint}; exec sleep 999"
+        );
+        let description = "logs.violations = ['ERROR']
+node = { command = ['sh', 'server.sh', '{name}'], ready = ['true'] }";
+        let driver = format!("if {condition}; then : >/tmp/asked; sleep 1; fi");
+        let scripts = [("serial_driver_a", driver.as_str()), ("eventually_a", ": >/tmp/removed")];
+        (machine(description, &scripts).file("server.sh", &server), "--rate 10")
+    };
+    for complaint in ["echo ERROR no such table", "echo no such table; exit 1"] {
+        let said = simulate(service(complaint, "[ -e /tmp/removed ]"), 0, 0);
+        assert!(said.contains("after the last checks does not count"), "{said}");
+        simulate(service(complaint, "[ -e /tmp/again ]"), 0, 1);
+        simulate(service(complaint, "[ -e /tmp/again ] || [ -e /tmp/removed ]"), 0, 1);
+    }
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
 fn each_failed_check_of_a_script_is_a_violation_of_its_own() {
     let (system, options) = after_restart("", "echo FAIL: money has vanished; echo FAIL: an order is missing; exit 1");
     system.simulate(&format!("{options} --nemesis none --time-limit 1s"), 1);

@@ -148,8 +148,23 @@ pub fn spoken(lines: &[String]) -> impl DoubleEndedIterator<Item = &String> {
     lines.iter().filter(|line| !line.trim().is_empty() && !last_words::is_of_stack(line))
 }
 
+/// Returns whether a line only points to a place in the one before it.
+pub(crate) fn is_pointer(line: &str) -> bool {
+    line.trim_start().starts_with('^')
+}
+
+/// Returns the error and the quoted source line, if the output ends with these and a pointer, as that of `psql` may.
+pub(crate) fn ends_with_pointer(lines: &[String]) -> Option<(&str, &str)> {
+    let mut backwards = spoken(lines).rev();
+    let (pointer, source, error) = (backwards.next()?, backwards.next()?, backwards.next()?);
+    is_pointer(pointer).then_some((error, source))
+}
+
 /// Returns the words with which a process has given the cause of its end: the message of its report, and its last lines.
 pub fn cause_given(lines: &[String], status: &str) -> String {
+    if let Some((error, source)) = ends_with_pointer(lines) {
+        return format!("{error}\n{source}");
+    }
     let report = Report::fatal(lines).filter(|report| report.may_end_with(status));
     let last = spoken(lines).rev().take(if is_silent(status) { 0 } else { CAUSE_LINES }).cloned();
     Vec::from_iter(report.map(|report| report.message).into_iter().chain(last)).join("\n")

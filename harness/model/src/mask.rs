@@ -2,6 +2,7 @@
 
 const MASK: &str = "#";
 const CHARACTERS_MAX: usize = 2000;
+pub(crate) const HASH_DIGITS_MIN: usize = 24;
 /// Words that are a part of a time if they stand beside a number.
 const CALENDAR: &str = "Mon Tue Tues Wed Thu Thur Thurs Fri Sat Sun Monday Tuesday Wednesday Thursday Friday Saturday Sunday \
     Jan Feb Mar Apr May Jun Jul Aug Sep Sept Oct Nov Dec January February March April June July August September October \
@@ -275,7 +276,11 @@ fn belongs_to_neighbour(words: &[Word<'_>], at: usize) -> bool {
     let is_region =
         |word: &Word<'_>| word.gap == "/" && has("Africa America Asia Australia Etc Europe Pacific", word.text);
     let is_zone = before.is_some() && (is_region(&words[at]) || is_region(&words[at - 1]));
+    // A store may keep each object in a folder with the first digits of its hash.
+    let is_hash = |word: &Word<'_>| word.text.len() >= HASH_DIGITS_MIN && is_hexadecimal(word.text);
+    let is_of_hash = after == Some("/") && word.len() == 2 && is_hexadecimal(word) && is_hash(&words[at + 1]);
     is_zone
+        || is_of_hash
         || gaps.any(|gap| {
             let is_in_id = ["-", ":"].contains(&gap) && (is_hexadecimal(word) || word.len() == 1);
             let has_mixed_case = word.chars().skip(1).any(char::is_uppercase) && word.contains(char::is_lowercase);

@@ -1,4 +1,4 @@
-//! Reads the assertions of a run whose collector is gone.
+//! Reads assertions without a collector: those of a run whose collector is gone, and those that may not count.
 
 use super::{Assertions, SUFFIX, Source, entries};
 use crate::store::RunDir;
@@ -21,6 +21,13 @@ pub(crate) fn left_in(run: &RunDir, nodes: &[String]) -> Assertions {
         read(&if place.is_dir() { place.join(SUFFIX) } else { place }, &source, &mut assertions);
     }
     assertions
+}
+
+/// Returns a sentence about the first violated assertion in the output folder of one program.
+pub(crate) fn violation_in(folder: &Path, source: &Source) -> Option<String> {
+    let mut assertions = Assertions::default();
+    read(&folder.join(SUFFIX), source, &mut assertions);
+    Some(assertions.judge(&[], 0)?.violations.into_iter().next()?.property)
 }
 
 /// The verdict of such a run already says that evidence is missing, so errors need no remark.

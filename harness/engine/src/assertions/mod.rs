@@ -9,7 +9,7 @@ mod left;
 mod reader;
 
 pub use crate::checker::assertions::{Assertions, Source};
-pub(crate) use left::left_in;
+pub(crate) use left::{left_in, violation_in};
 pub use reader::Followed;
 
 use crate::{

@@ -8,7 +8,7 @@ use crate::{
         Violation, assertions, judge::is_gate, objects::WrongAnswer, property::Property, raft_messages, raft_safety,
     },
     crash::{self, Report},
-    mask::{HttpError, masked, without_statuses},
+    mask::{HASH_DIGITS_MIN, HttpError, masked, without_statuses},
     pattern::matches,
     symptom::RECOVERY,
     test::HEALTH,
@@ -128,6 +128,9 @@ impl Identity {
     }
 
     pub fn of_command(name: &str, status: &str, output: &[String]) -> Identity {
+        if let Some((error, source)) = crash::ends_with_pointer(output) {
+            return CommandFailure::AfterLine { message: masked(error), line: masked(source) }.identity(name);
+        }
         let failure = match Identity::of_last_words(status, output, None) {
             Identity::Crash { message, .. } if message.contains(FAILED_CHILD) => {
                 CommandFailure::Message(before_report(output).unwrap_or(message))
@@ -315,7 +318,8 @@ fn before_report(output: &[String]) -> Option<String> {
 fn says(stored: &str, text: &str) -> bool {
     matches(stored, text)
         || matches(stored, &without_statuses(text))
-        || !stored.contains('*') && masked(&stored.replace('#', "0")) == text
+        || !stored.contains('*')
+            && [1, HASH_DIGITS_MIN].iter().any(|digits| masked(&stored.replace('#', &"0".repeat(*digits))) == text)
 }
 
 #[cfg(test)]

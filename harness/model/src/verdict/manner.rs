@@ -46,7 +46,7 @@ impl fmt::Display for Stall {
             Stall::Recovery(limit) => (limit, "--recovery"),
             Stall::Timeout(limit) => (limit, "`timeout` in [commands]"),
         };
-        write!(formatter, "it did not end within {limit} without faults ({setting})")
+        write!(formatter, "it did not end within {limit} ({setting}), not counting the time of faults")
     }
 }
 

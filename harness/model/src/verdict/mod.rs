@@ -14,6 +14,7 @@
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
 mod accusation;
+mod after_checks;
 mod earlier;
 mod end;
 mod gap;
@@ -76,6 +77,9 @@ pub struct Evidence {
     pub missing_module: Option<crate::launch::MissingModule>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub retries: Vec<Retry>,
+    /// The violations that nodes have shown only after the last checks, which may have removed their data.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub after_checks: Vec<Identity>,
     /// The roles of which a node has exited as a one-off task does.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub completed_roles: Vec<String>,

@@ -133,7 +133,7 @@ impl Retry {
                 let Slowdown { before, late } = self.slowdown?;
                 let sentence = format!(
                     "{ability} stayed slow: it took {late} at the end, and {before} before the faults; \
-                     --deterministic rules out a busy machine"
+                     in a real run, a busy machine can cause that"
                 );
                 return Some(Gap::new(
                     GapKind::Skipped { topic: Topic::StaysSlow { key: ability.key() } },

@@ -33,6 +33,7 @@ pub enum Topic {
     UsualError,
     RecoveryAfterChecks,
     ChecksAfterOutage,
+    CausedByChecks,
     UnknownMembers,
     OnlyHealth,
     NoHealthCheck { roles: Vec<String> },
@@ -114,6 +115,9 @@ impl fmt::Display for Topic {
             }
             Topic::ChecksAfterOutage => {
                 "the remaining checks of recovery were left out after a failure, so another one may be unseen"
+            }
+            Topic::CausedByChecks => {
+                "a failure of a node after the last checks does not count, because these cause such failures without faults, too"
             }
             Topic::UnknownMembers => "a change of the members was not undone, so not every node had to recover",
             Topic::OnlyHealth => {

@@ -30,7 +30,7 @@ pub(super) struct Control {
     pub evidence: Evidence,
 }
 
-/// Returns whether the last checks may have hidden that something has not recovered: by their time, or by changing data.
+/// Returns whether the last checks may have hidden a failure: by their time, by changing data, or as its excuse.
 pub(super) fn needs_run_without_checks(test: &RunSpec, evidence: &Evidence) -> bool {
     let kinds = [CommandKind::Finally, CommandKind::Eventually];
     let has_scripts = test.commands.as_ref().is_some_and(|commands| !commands.of(&kinds).is_empty());
@@ -39,8 +39,14 @@ pub(super) fn needs_run_without_checks(test: &RunSpec, evidence: &Evidence) -> b
         RetryOutcome::NotRepeatable => has_scripts && matches!(retry.ability, Ability::Command { .. }),
         _ => false,
     };
-    let has_passed = evidence.standing().is_empty() && evidence.troubles.is_empty() && !evidence.is_interrupted;
-    has_passed && !test.skips_last_checks && evidence.retries.iter().any(may_be_hidden)
+    let standing = evidence.standing();
+    let has_violation = standing.iter().any(|accusation| !accusation.is_limit());
+    if has_violation || test.skips_last_checks || !evidence.troubles.is_empty() || evidence.is_interrupted {
+        return false;
+    }
+    let may_hide_violation = evidence.ends.iter().any(|end| end.facts.excuse() == Some(Rule::Retried))
+        || evidence.gaps.iter().any(|gap| gap.kind == GapKind::Skipped { topic: Topic::CausedByChecks });
+    may_hide_violation || (standing.is_empty() && evidence.retries.iter().any(may_be_hidden))
 }
 
 /// Returns the node of a gap about an exit with 0, and the rule that has excused that exit.
@@ -61,7 +67,7 @@ fn failed_after_checks(gap: &Gap) -> Option<&Ability> {
 }
 
 impl Doubts {
-    pub fn of(evidence: &Evidence) -> Doubts {
+    pub fn of(test: &Test, evidence: &Evidence) -> Doubts {
         let has_clean_exit = evidence.gaps.iter().any(|gap| clean_exit(gap).is_some());
         let mut doubts = Doubts {
             overdue: evidence.overdue_commands(),
@@ -71,7 +77,18 @@ impl Doubts {
             time: 0,
         };
         // After a violation, no verdict can be worse.
-        let can_worsen = evidence.standing().iter().all(|accusation| accusation.is_limit());
+        let violations = Vec::from_iter(evidence.standing().into_iter().filter(|accusation| !accusation.is_limit()));
+        let can_worsen = violations.iter().all(|violation| evidence.may_follow_from_checks(violation));
+        // A search may accept the other violations.
+        if violations.iter().any(|violation| evidence.may_follow_from_checks(violation)) {
+            let kinds = [CommandKind::Parallel, CommandKind::Serial, CommandKind::Anytime];
+            let names = test.commands.iter().flat_map(|commands| commands.of(&kinds));
+            doubts.suspects.extend(names.map(|name| Ability::Command {
+                name: name.to_owned(),
+                test: None,
+                node: None,
+            }));
+        }
         for retry in evidence.retries.iter().filter(|retry| !matches!(retry.ability, Ability::Request { .. })) {
             if retry.outcome == RetryOutcome::Suspect && can_worsen {
                 doubts.suspects.push(retry.ability.clone());
@@ -114,6 +131,7 @@ impl Doubts {
             decide_hang(command, control, evidence, results);
         }
         let Some(control) = control else { return };
+        evidence.excuse_by_checks(&control.evidence, results);
         // Its nodes may have ended because of its own failure, which counts in any case.
         if control.evidence.accusations.is_empty() {
             decide_clean_exits(test, &control.evidence, evidence);

@@ -36,6 +36,7 @@ pub(super) fn adopt(control: &Control, without: Without, evidence: &mut Evidence
     let (folder, words) = (without.folder(), without.words());
     let mut failures = control.evidence.standing();
     failures.retain(|failure| !failure.is_limit() || failure.symptom().is_of_recovery());
+    failures.retain(|failure| !control.evidence.may_follow_from_checks(failure));
     failures.retain(|failure| !evidence.standing().iter().any(|own| own.is_same_bug(failure)));
     for failure in &failures {
         let summary = format!("{} (in a control run {words})", failure.summary);

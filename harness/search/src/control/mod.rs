@@ -6,7 +6,7 @@
 //! | an action or a change of the members that has stopped working | the same | the system has not recovered |
 //! | any of the `doubts` | no fault | the same |
 //!
-//! If the last checks may have hidden an outage, a control run keeps all faults, and lacks these checks instead.
+//! If the last checks may have hidden a failure, a control run keeps all faults, and lacks these checks instead.
 
 mod doubts;
 mod failures;
@@ -77,7 +77,7 @@ async fn run_with_controls<F: Future<Output = Ended>>(
         add(shown, uninstalled, since, &mut evidence);
         end(ended, Without::Faults, &folder, &mut evidence, &mut results);
     }
-    let doubts = Doubts::of(&evidence);
+    let doubts = Doubts::of(&test, &evidence);
     if let Some(reason) = doubts.reason()
         && !evidence.is_interrupted
     {
@@ -106,7 +106,7 @@ async fn run_with_controls<F: Future<Output = Ended>>(
         }
     }
     if needs_run_without_checks(&test, &evidence) {
-        begin("the last checks may have hidden an outage", Without::LastChecks);
+        begin("the last checks may have hidden a failure", Without::LastChecks);
         let mut control = test.with(|base| Test { out: folder.path().join(FOLDER), ..base });
         control.skips_last_checks = true;
         let ended = Box::pin(run_with_controls(control, faults.clone(), None, run)).await;

@@ -3,7 +3,7 @@
 use super::{fail_over::Leaders, overload::Load};
 use crate::{
     assertions::Assertions,
-    checker::{Aftermath, CheckResult, Checker},
+    checker::{self, Aftermath, CheckResult, Checker},
     cluster::end::NodeEnd,
     history::Fault,
     launch::MissingModule,
@@ -17,7 +17,7 @@ use crate::{
     store::{Recorded, RunDir},
     system::{Audit, LogRules, Profile},
     test::RunSpec,
-    verdict::{Gap, Judged, RecoveryFailure, Retry, Trouble},
+    verdict::{Accusation, Gap, Identity, Judged, LOGS, PROCESSES, RecoveryFailure, Retry, Trouble},
     world::UnexpectedExit,
 };
 
@@ -49,6 +49,26 @@ pub(crate) struct Progress {
     pub(crate) replicas: Option<CheckResult>,
     pub(crate) health: Option<Judged>,
     pub(crate) own_check: Option<CheckResult>,
+    pub(crate) checks_end: Option<ChecksEnd>,
+}
+
+/// The moment at which the drivers may go on after last checks that may have removed their data.
+pub(crate) struct ChecksEnd {
+    /// In ns since the start of the workload.
+    pub(crate) time: u64,
+    /// The forbidden lines until then. The output of a node has no times.
+    pub(crate) lines: Vec<Identity>,
+}
+
+impl ChecksEnd {
+    /// Returns whether a node has shown this violation only later.
+    pub(crate) fn precedes(&self, accusation: &Accusation) -> bool {
+        match accusation.checker.as_str() {
+            LOGS => !self.lines.contains(&accusation.origin.identity),
+            PROCESSES | checker::assertions::NAME => accusation.time > Some(self.time),
+            _ => false,
+        }
+    }
 }
 
 /// All data about a run other than its traces.

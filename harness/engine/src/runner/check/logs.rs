@@ -115,6 +115,18 @@ pub(crate) fn judge(rules: &LogRules, run: &RunDir, nodes: &[String], evidence: 
     rules.has_violations().then_some(Judged { result, origins })
 }
 
+/// Returns the identities of the violations that running nodes have printed.
+pub(crate) fn identities_so_far(rules: &LogRules, run: &RunDir, nodes: &[String]) -> Vec<Identity> {
+    if !rules.has_violations() {
+        return Vec::new();
+    }
+    judge(rules, run, nodes, &mut Evidence::default())
+        .into_iter()
+        .flat_map(|it| it.origins)
+        .map(|it| it.identity)
+        .collect()
+}
+
 /// Returns the number of lines that running nodes have printed, and a sentence about one that is a violation.
 pub(crate) fn so_far(rules: &LogRules, run: &RunDir, nodes: &[String]) -> (u64, Option<String>) {
     if !rules.has_violations() {

@@ -30,7 +30,10 @@ use crate::{
     lock,
     runner::{
         Clients, Phase, RunError,
-        check::{facts::Progress, integrity},
+        check::{
+            facts::{ChecksEnd, Progress},
+            integrity, logs,
+        },
         workload::{
             actors::{Core, Ending, Resumption},
             clients::told,
@@ -196,7 +199,8 @@ impl Recovery<'_> {
         match &self.served {
             Ok(_) => self.progress.gaps.extend(usual.remark()),
             Err(error) => {
-                self.failures.push(Shortfall::NotServing.failure(error.sentence.clone()).with_error(&error.error))
+                let outage = Shortfall::NotServing.failure(error.sentence.clone());
+                self.failures.push(outage.with_error(&error.error_with_plain_key()));
             }
         }
     }
@@ -314,6 +318,11 @@ impl Recovery<'_> {
         let requests = run.retry_requests(faults, clock);
         let kept = mem::take(&mut self.kept);
         let load = run.actors.resume(Resumption { clients: self.clients, calm, kept, generator })?;
+        let has_further_load = !asked.is_empty() || faults.iter().any(|fault| fault.started.is_some());
+        if has_further_load && load.as_ref().is_some_and(|load| load.follows_checks()) {
+            let lines = logs::identities_so_far(&run.system.spec().log_rules, run.run, run.cluster.nodes());
+            self.progress.checks_end = Some(ChecksEnd { time: clock.now(), lines });
+        }
         let measured = async {
             let Some(load) = load.as_deref() else { return Ok(requests.await) };
             let measure = Measure { load, calm, clock, asked };

@@ -41,6 +41,14 @@ pub(crate) struct NotServed {
     pub has_timed_out: bool,
 }
 
+impl NotServed {
+    /// An answer may quote its key, also as a part of a URL. It then has to look like the same answer to the workload.
+    pub fn error_with_plain_key(&self) -> String {
+        let spellings = [KEY.to_owned(), KEY.replace(':', "%3A")];
+        spellings.iter().fold(self.error.clone(), |error, key| error.replace(key, PLAIN_KEY))
+    }
+}
+
 /// How long and how often a cluster is tried.
 #[derive(Clone, Copy)]
 pub(crate) struct Persistence<'a> {

@@ -4,6 +4,7 @@
 use super::{Identity, needs_place, says};
 use crate::{
     checker::objects::WrongAnswer,
+    crash,
     mask::{HttpError, masked},
     symptom::RECOVERY,
 };
@@ -93,10 +94,15 @@ pub fn line_of_crashed_child(program: &str, signal: Signal) -> String {
     format!("{program}{DIED}{signal}")
 }
 
-/// Returns whether a stored message is this one without its function, or without the part in brackets.
+/// Returns whether a stored message is this one without its function, without the part in brackets, or with a pointer for its error.
 pub(super) fn is_short_form(stored: &str, message: &str) -> bool {
+    let has_pointer_for_error = match (split_at_line(stored), split_at_line(message)) {
+        (Some((start, stored_line)), Some((_, line))) => crash::is_pointer(start) && says(stored_line, line),
+        _ => false,
+    };
     needs_place(stored) && message.strip_prefix(stored).is_some_and(|rest| rest.starts_with(PLACE))
         || before_brackets(message).is_some_and(|start| says(stored, start))
+        || has_pointer_for_error
 }
 
 /// Returns whether the message of a command says only how a process has ended: by a signal, or by an error of its runtime

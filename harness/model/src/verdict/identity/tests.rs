@@ -151,6 +151,30 @@ fn the_line_before_tells_failures_apart_whose_last_line_says_nothing() {
 }
 
 #[test]
+fn an_error_above_a_pointer_tells_failures_apart_and_a_stored_pointer_is_any_of_them() {
+    let with = |error: &str| {
+        let output = [error, "LINE 1: select i from t7;", "                      ^"].map(str::to_owned);
+        Identity::of_command("a", "1", &output)
+    };
+    let (table, column) = (with("ERROR:  relation t7 does not exist"), with("ERROR:  column i does not exist"));
+    assert!(!table.covers(&column), "{table}");
+    let stored =
+        Identity::Command { command: "a".to_owned(), message: "^ [after LINE #: select i from #;]".to_owned() };
+    assert!(stored.covers(&table) && stored.covers(&column));
+}
+
+#[test]
+fn the_folder_of_a_hash_is_masked_also_in_a_stored_entry() {
+    let with = |folder: &str| {
+        let line = format!("error: object missing: .git/objects/{folder}/3b18e512dba79e4c8300dd08aeb37f8e728b8d");
+        Identity::of_command("a", "1", &[line])
+    };
+    assert_eq!(with("ef"), with("07"));
+    let message = "error: object missing: .git/objects/ef/#".to_owned();
+    assert!(Identity::Command { command: "a".to_owned(), message }.covers(&with("fa")));
+}
+
+#[test]
 fn a_stored_line_with_a_word_that_is_masked_now_still_matches() {
     let stored = Identity::ForbiddenLine { line: "cannot open #/raftdb.kvx".to_owned() };
     assert!(stored.covers(&Identity::of_lines(&["cannot open /var/x/raftdb.kvx".to_owned()])));

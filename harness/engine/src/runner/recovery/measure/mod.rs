@@ -81,7 +81,7 @@ impl Measure<'_> {
         let (mut retries, ()) = tokio::try_join!(biased; decided, self.load.run(&stopped))?;
         // A command that hangs shows that only when the load has stopped.
         for Standing { retry, .. } in self.standings() {
-            let is_known = retries.iter().any(|earlier| earlier.ability == retry.ability && earlier.sample.is_none());
+            let is_known = retries.iter().any(|earlier| earlier.ability == retry.ability && is_forbidden(earlier));
             if is_forbidden(&retry) && !is_known {
                 retries.retain(|earlier| earlier.ability != retry.ability);
                 retries.push(self.unless_checks_explain(retry));

@@ -6,7 +6,7 @@ use super::{
     quiet,
 };
 use crate::{
-    assertions::{Followed, Source},
+    assertions::{Followed, Source, violation_in},
     crash,
     history::Outcome,
     launch::{Launch, words_before_script},
@@ -17,7 +17,9 @@ use crate::{
     runner::recovery::measure::Answer,
     seed,
     test::CommandKind,
-    threads, view,
+    threads,
+    verdict::{EndFacts, Manner},
+    view,
 };
 use nix::{
     sys::signal::{Signal, killpg},
@@ -35,6 +37,8 @@ use std::{
 use tokio::time::sleep;
 
 const LOG: &str = "output.txt";
+/// The extension of the folder for the assertions of one start after the last checks. These checks may have made them false.
+const AFTER_CHECKS: &str = "assertions";
 /// A command begins only after a line on its standard input. By then it is among the processes of its node, so no kill
 /// can miss it, and it never sees the empty folder below a disk without power. The words after the folder are those of
 /// an interpreter.
@@ -128,9 +132,9 @@ impl CommandRunner<'_> {
             false => Source { node: None, name: name.to_owned() },
         };
         let assertions = if self.follows_checks() {
-            command
-                .env("ANTITHESIS_OUTPUT_DIR", &self.folder)
-                .env("ANTITHESIS_SDK_LOCAL_OUTPUT", self.folder.join("sdk.jsonl"));
+            let folder = output.with_extension(AFTER_CHECKS);
+            fs::create_dir_all(&folder)?;
+            command.env("ANTITHESIS_OUTPUT_DIR", &folder).env("ANTITHESIS_SDK_LOCAL_OUTPUT", folder.join("sdk.jsonl"));
             None
         } else {
             cluster.assertions().map(|all| all.direct(&mut command, source))
@@ -209,11 +213,18 @@ impl Started<'_> {
         drivers.inspect(|drivers| {
             drivers.send_modify(|(running, last)| (*running, *last) = (*running - 1, self.begun.elapsed()))
         });
-        let output = self.take_output(status)?;
+        let mut output = self.take_output(status)?;
         let text =
             &output.text[output.text.floor_char_boundary(output.text.len().saturating_sub(OUTPUT_BYTES as usize))..];
         let mut finished = self.finished(status, cut.filter(|_| is_killed(status)), text, output.last_words.clone());
         self.judge_tests(&mut finished, status, &output);
+        if let Some(sentence) = self.take_violated_assertion()
+            && finished.completion.outcome != Outcome::Fail
+        {
+            finished.completion.outcome = Outcome::Fail;
+            finished.failure = Some((sentence, EndFacts::new(Manner::Exit, [])));
+            output.last_words.clear();
+        }
         self.note_result(&mut finished, &output.last_words);
         self.keep_output(text, finished.completion.outcome, finished.completion.error.as_deref().unwrap_or("ok"))?;
         match self.group.exists() {
@@ -230,6 +241,17 @@ impl Started<'_> {
                 None => sleep((self.begun.elapsed() / 16).min(POLL)).await,
             }
         }
+    }
+
+    /// Returns a sentence if the command has violated an assertion after the last checks.
+    fn take_violated_assertion(&self) -> Option<String> {
+        if !self.runner.follows_checks() {
+            return None;
+        }
+        let folder = self.output.with_extension(AFTER_CHECKS);
+        let violation = violation_in(&folder, &Source { node: None, name: self.name.clone() });
+        let _still_in_use = fs::remove_dir_all(folder);
+        violation.map(|assertion| format!("{assertion} violated"))
     }
 
     /// Reads the output, and removes its file.
