@@ -175,6 +175,8 @@ fn a_harmless_check_excuses_no_failure_of_a_driver_and_one_that_cleans_up_does()
         assert!(said.contains(words), "{said}");
     }
     simulate(after_restart(&format!("[ -e /tmp/removed ] || exit 0; {assertion}"), ": >/tmp/removed"), 0, 0);
+    let needs_both = "[ -e /tmp/removed ] && [ -e /tmp/again ] || exit 0; echo no table; exit 1";
+    simulate(after_restart(needs_both, ": >/tmp/removed"), 0, 2);
 }
 
 #[test]
@@ -194,6 +196,7 @@ node = { command = ['sh', 'server.sh', '{name}'], ready = ['true'] }";
         let said = simulate(service(complaint, "[ -e /tmp/removed ]"), 0, 0);
         assert!(said.contains("after the last checks does not count"), "{said}");
         simulate(service(complaint, "[ -e /tmp/again ]"), 0, 1);
+        simulate(service(complaint, "[ -e /tmp/again ] && [ -e /tmp/removed ]"), 0, 2);
         simulate(service(complaint, "[ -e /tmp/again ] || [ -e /tmp/removed ]"), 0, 1);
     }
 }
@@ -270,16 +273,39 @@ node = { command = ['sh', '-c', 'mkdir /tmp/{name} || date +%s >/tmp/again; exec
         let driver = format!("[ ! -e /tmp/removed ] || {{ echo busy; exit 1; }}; {driver}");
         (machine(description, &[("serial_driver_a", &driver), ("eventually_a", check)]), "--rate 10")
     };
-    let (removal, repair) = (": >/tmp/removed", "rm /tmp/again");
+    let (removal, repair) = (": >/tmp/removed", "rm -f /tmp/again");
     for (seconds, check, seed) in [(15, "sleep 20", 0), (6, "sleep 3.5", 0), (999, removal, 1), (999, repair, 1)] {
         let said = simulate(service(seconds, check), seed, 3);
-        assert!(said.contains("raise --recovery (in a control run without the last checks)"), "{said}");
+        assert!(said.contains("raise --recovery (in a control run with later checks)"), "{said}");
     }
     let said = simulate(service(2, "sleep 20"), 1, 0);
-    assert!(said.contains("runs again without the last checks") && !said.contains("only after the last"), "{said}");
+    assert!(said.contains("runs again with later checks") && !said.contains("only after the last"), "{said}");
     // No driver runs between this fault and the check, so none fails.
-    let said = simulate(service(999, repair), 0, 0);
-    assert!(said.contains("a check that repairs the system") && !said.contains("runs again"), "{said}");
+    assert!(simulate(service(999, repair), 0, 3).contains("with later checks"));
+    let [early, late] = ["1s", "3900ms"]
+        .map(|start| format!("nemesis = 'kill', nodes = ['n1'], start = '{start}', duration = '100ms'"));
+    let said = after_restart("", "").0.faults(&[&early, &late]).simulate(&format!("{OPTIONS} --rate 10"), 0);
+    assert!(said.contains("saw no later work") && !said.contains("runs again"), "{said}");
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_check_sees_later_work_and_passes_by_no_cleanup_of_its_own() {
+    let queue = |seconds_of_outage: u32, cleanup: &str| {
+        let worker = format!(
+            "mkdir /tmp/$1 2>/dev/null || {{ : >/tmp/again; sleep {seconds_of_outage}; }}; while sleep 0.5; do rm -f /tmp/job; done"
+        );
+        let description =
+            "commands.expected = ['busy']\nnode = { command = ['sh', 'worker.sh', '{name}'], ready = ['true'] }";
+        let check = format!("sleep 1; [ ! -e /tmp/job ] || {{ {cleanup} echo busy; exit 1; }}");
+        let scripts = [("serial_driver_a", "[ ! -e /tmp/again ] || : >/tmp/job"), ("eventually_a", check.as_str())];
+        (machine(description, &scripts).file("worker.sh", &worker), "--rate 2")
+    };
+    for (cleanup, seed) in [("rm /tmp/job;", 1), ("", 0)] {
+        assert!(simulate(queue(999, cleanup), seed, 3).contains("eventually_a did not work again"));
+        let said = simulate(queue(3, cleanup), seed, 0);
+        assert!(!said.contains("must not clean up") && !said.contains("no later work"), "{said}");
+    }
 }
 
 #[test]
@@ -303,7 +329,7 @@ fn the_check_of_a_system_file_hides_no_late_recovery() {
     let (system, options) = operations("0 <= since < 16");
     let system =
         system.replace("system.toml", "[node]", "[cluster]\ncheck = ['sh', '-c', 'sleep 20; echo valid']\n[node]");
-    assert!(simulate((system, options), 0, 3).contains("without the last checks"));
+    assert!(simulate((system, options), 0, 3).contains("with later checks"));
 }
 
 #[test]

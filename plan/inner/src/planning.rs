@@ -182,7 +182,7 @@ pub(crate) fn validated(
     let mut test = RunSpec {
         base,
         abilities_to_repeat: Vec::new(),
-        skips_last_checks: false,
+        postpones_last_checks: false,
         saves_file_operations: false,
         branch_seed: None,
         has_one_cpu: false,

@@ -77,7 +77,7 @@ pub struct Evidence {
     pub missing_module: Option<crate::launch::MissingModule>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub retries: Vec<Retry>,
-    /// The violations that nodes have shown only after the last checks, which may have removed their data.
+    /// The failures that have come only after the last checks, which may have removed their data.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub after_checks: Vec<Identity>,
     /// The roles of which a node has exited as a one-off task does.

@@ -66,11 +66,15 @@ pub enum RetryOutcome {
     /// It has failed more often than before, but only beside changes of the same keys.
     Contended,
     /// It has worked only after the last checks, and was failing before them, or would be late if their time counted. A run
-    /// without them has to decide.
+    /// that postpones them has to decide.
     Unobserved,
     /// It has worked, but was not tried between the last fault and the last checks. Most runs that end in a fault have this
     /// outcome, and nothing in them has failed, so it causes no second run.
     FollowedChecks,
+    /// The same holds for all faults of the run, so the checks have seen no work after any of them.
+    OnlyAfterChecks,
+    /// A last check has had an expected error, and was started again. Its first try may have cleaned up.
+    Repeated,
     /// A fault was not undone, so nothing is demanded.
     NotHealed,
     /// The workload has not come to it again, or too seldom.
@@ -148,10 +152,15 @@ impl Retry {
             }
             RetryOutcome::Unobserved => {
                 return remark(format!(
-                    "{ability} worked again only after the last checks, which may have hidden an outage; test without them, too"
+                    "{ability} worked again only after the last checks, which may have hidden an outage"
                 ));
             }
-            RetryOutcome::FollowedChecks => return Some(Gap::skipped(Topic::RecoveryAfterChecks, "")),
+            RetryOutcome::FollowedChecks | RetryOutcome::OnlyAfterChecks => {
+                return Some(Gap::skipped(Topic::RecoveryAfterChecks, ""));
+            }
+            RetryOutcome::Repeated => {
+                return remark(format!("{ability} was started again ({error}), so it must not clean up when it fails"));
+            }
             RetryOutcome::Undecided => (Weight::Remark, "its tries are too few to rule out chance"),
             RetryOutcome::Contended => (Weight::Remark, "its failures may be conflicts between clients; lower --rate"),
             RetryOutcome::NotHealed => (Weight::Remark, "a fault was not undone"),
@@ -255,20 +264,23 @@ impl Evidence {
         self.retries.push(retry);
     }
 
-    /// Takes back the notes about the recoveries that a run without the last checks has observed. If that run has a failure,
+    /// Takes back the notes about the recoveries that a run with postponed checks has observed. If that run has a failure,
     /// its accusation takes their place.
     pub fn decide_unobserved(&mut self, control: &Evidence) {
-        let lacks_fault = |gap: &Gap| {
-            matches!(gap.kind, GapKind::Faults | GapKind::IdleNemesis { .. })
-                && self.gaps.iter().all(|own| own.kind != gap.kind)
+        let is_left_out = |gap: &Gap| match &gap.kind {
+            GapKind::Faults | GapKind::IdleNemesis { .. } | GapKind::Skipped { topic: Topic::FinallyNotRun { .. } } => {
+                self.gaps.iter().all(|own| own.kind != gap.kind)
+            }
+            _ => false,
         };
-        if control.gaps.iter().any(lacks_fault) {
+        if control.gaps.iter().any(is_left_out) {
             return;
         }
         let is_clear = |other: &Retry| matches!(other.outcome, RetryOutcome::Worked | RetryOutcome::Failed);
         let is_decided = |retry: &mut Retry| {
             let mut alike = control.retries.iter().filter(|other| other.ability.key() == retry.ability.key());
-            matches!(retry.outcome, RetryOutcome::Unobserved | RetryOutcome::FollowedChecks) && alike.all(is_clear)
+            use RetryOutcome::*;
+            matches!(retry.outcome, Unobserved | FollowedChecks | OnlyAfterChecks | Repeated) && alike.all(is_clear)
         };
         let mut closed = Vec::from_iter(self.retries.extract_if(.., is_decided).filter_map(|retry| retry.gap()));
         // Several kinds may share one note.

@@ -34,6 +34,7 @@ pub enum Topic {
     RecoveryAfterChecks,
     ChecksAfterOutage,
     CausedByChecks,
+    MaybeCausedByChecks,
     UnknownMembers,
     OnlyHealth,
     NoHealthCheck { roles: Vec<String> },
@@ -111,13 +112,16 @@ impl fmt::Display for Topic {
                 "the system got more than the time for recovery, because it gave only an error that is usual for it"
             }
             Topic::RecoveryAfterChecks => {
-                "after the last fault, the last checks came before the load, so a check that repairs the system would hide an outage"
+                "no load came between the last fault and the last checks, so these saw no later work, and may have repaired an outage"
             }
             Topic::ChecksAfterOutage => {
                 "the remaining checks of recovery were left out after a failure, so another one may be unseen"
             }
             Topic::CausedByChecks => {
                 "a failure of a node after the last checks does not count, because these cause such failures without faults, too"
+            }
+            Topic::MaybeCausedByChecks => {
+                "something failed after the last checks, but not in a run that postponed them, so they may have caused it"
             }
             Topic::UnknownMembers => "a change of the members was not undone, so not every node had to recover",
             Topic::OnlyHealth => {

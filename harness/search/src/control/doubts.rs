@@ -30,22 +30,28 @@ pub(super) struct Control {
     pub evidence: Evidence,
 }
 
-/// Returns whether the last checks may have hidden a failure: by their time, by changing data, or as its excuse.
-pub(super) fn needs_run_without_checks(test: &RunSpec, evidence: &Evidence) -> bool {
+/// Returns whether scripts check the system before the drivers go on.
+fn has_early_checks(test: &RunSpec) -> bool {
     let kinds = [CommandKind::Finally, CommandKind::Eventually];
-    let has_scripts = test.commands.as_ref().is_some_and(|commands| !commands.of(&kinds).is_empty());
+    !test.postpones_last_checks && test.commands.as_ref().is_some_and(|commands| !commands.of(&kinds).is_empty())
+}
+
+/// Returns whether the last checks may have hidden a failure: by their time, by changing data, or as its excuse.
+pub(super) fn needs_postponed_checks(test: &RunSpec, evidence: &Evidence) -> bool {
     let may_be_hidden = |retry: &Retry| match retry.outcome {
-        RetryOutcome::Unobserved => true,
-        RetryOutcome::NotRepeatable => has_scripts && matches!(retry.ability, Ability::Command { .. }),
+        RetryOutcome::Unobserved | RetryOutcome::Repeated => true,
+        // The other trials of a search have load after their faults.
+        RetryOutcome::OnlyAfterChecks => !test.confirms_outages,
+        RetryOutcome::NotRepeatable => has_early_checks(test) && matches!(retry.ability, Ability::Command { .. }),
         _ => false,
     };
     let standing = evidence.standing();
-    let has_violation = standing.iter().any(|accusation| !accusation.is_limit());
-    if has_violation || test.skips_last_checks || !evidence.troubles.is_empty() || evidence.is_interrupted {
+    let has_violation = standing.iter().any(|it| !it.is_limit() && !evidence.may_follow_from_checks(it));
+    if has_violation || test.postpones_last_checks || !evidence.troubles.is_empty() || evidence.is_interrupted {
         return false;
     }
-    let may_hide_violation = evidence.ends.iter().any(|end| end.facts.excuse() == Some(Rule::Retried))
-        || evidence.gaps.iter().any(|gap| gap.kind == GapKind::Skipped { topic: Topic::CausedByChecks });
+    let may_hide_violation =
+        evidence.ends.iter().any(|end| end.facts.excuse() == Some(Rule::Retried)) || !evidence.after_checks.is_empty();
     may_hide_violation || (standing.is_empty() && evidence.retries.iter().any(may_be_hidden))
 }
 
@@ -126,7 +132,7 @@ impl Doubts {
     }
 
     /// Without a control run, the doubts stay as gaps.
-    pub fn decide(&self, test: &Test, control: Option<&Control>, evidence: &mut Evidence, results: &mut Results) {
+    pub fn decide(&self, test: &RunSpec, control: Option<&Control>, evidence: &mut Evidence, results: &mut Results) {
         for command in &self.overdue {
             decide_hang(command, control, evidence, results);
         }
@@ -142,7 +148,14 @@ impl Doubts {
             control.evidence.ends.iter().any(is_alike)
         };
         evidence.gaps.retain(|gap| !failed_after_checks(gap).is_some_and(fails_in_control));
+        let known = evidence.accusations.len();
         evidence.decide_suspects(&self.suspects, &control.evidence.retries);
+        // An outage may need both a fault and the checks. A real run may lack it by chance, so it decides only about those that
+        // follow a doubtful failure of a node.
+        if has_early_checks(test) && (test.deterministic || !evidence.after_checks.is_empty()) {
+            let outages = evidence.accusations[known..].iter().map(|outage| outage.origin.identity.clone());
+            evidence.after_checks.extend(outages);
+        }
     }
 }
 

@@ -10,7 +10,7 @@ use crate::{
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Without {
     Faults,
-    LastChecks,
+    EarlyChecks,
 }
 
 impl Without {
@@ -18,14 +18,14 @@ impl Without {
     pub fn folder(self) -> &'static str {
         match self {
             Without::Faults => "without-faults",
-            Without::LastChecks => "without-checks",
+            Without::EarlyChecks => "later-checks",
         }
     }
 
     pub fn words(self) -> &'static str {
         match self {
             Without::Faults => "without faults",
-            Without::LastChecks => "without the last checks",
+            Without::EarlyChecks => "with later checks",
         }
     }
 }

@@ -6,7 +6,7 @@
 //! | an action or a change of the members that has stopped working | the same | the system has not recovered |
 //! | any of the `doubts` | no fault | the same |
 //!
-//! If the last checks may have hidden a failure, a control run keeps all faults, and lacks these checks instead.
+//! If the last checks may have hidden a failure, a control run keeps all faults, and postpones these checks instead.
 
 mod doubts;
 mod failures;
@@ -22,7 +22,7 @@ use crate::{
     test::{Ability, KeepData, RunSpec, Test},
     verdict::{Evidence, Gap, GapKind, Harm, RetryOutcome, Trouble, TroubleKind, Weight},
 };
-use doubts::{Control, Doubts, needs_run_without_checks};
+use doubts::{Control, Doubts, needs_postponed_checks};
 use failures::Without;
 use std::{
     fs,
@@ -105,13 +105,14 @@ async fn run_with_controls<F: Future<Output = Ended>>(
             evidence.decide_suspects(&requests, &control.evidence.retries);
         }
     }
-    if needs_run_without_checks(&test, &evidence) {
-        begin("the last checks may have hidden a failure", Without::LastChecks);
-        let mut control = test.with(|base| Test { out: folder.path().join(FOLDER), ..base });
-        control.skips_last_checks = true;
+    if needs_postponed_checks(&test, &evidence) {
+        begin("the last checks may have hidden a failure", Without::EarlyChecks);
+        let mut control = test.with(|base| Test { walk: None, out: folder.path().join(FOLDER), ..base });
+        control.postpones_last_checks = true;
         let ended = Box::pin(run_with_controls(control, faults.clone(), None, run)).await;
-        if let Some(control) = end(ended, Without::LastChecks, &folder, &mut evidence, &mut results) {
+        if let Some(control) = end(ended, Without::EarlyChecks, &folder, &mut evidence, &mut results) {
             evidence.decide_unobserved(&control.evidence);
+            evidence.doubt_by_checks(&control.evidence, &mut results);
         }
     }
     if evidence != before {

@@ -89,6 +89,7 @@ impl TestRun<'_> {
         recovery.compare_replicas().await;
         recovery.audit().await?;
         Box::pin(recovery.measure_requests(generator)).await?;
+        recovery.check_last().await?;
         recovery.watch_supervised().await;
         Box::pin(recovery.measure_health()).await?;
         recovery.conclude();
@@ -264,7 +265,7 @@ impl Recovery<'_> {
     /// Runs the last audit of a database, and the system's own check.
     async fn audit(&mut self) -> Result<(), RunError> {
         let TestRun { cluster, system, run, interrupt, test, .. } = self.run;
-        if test.skips_last_checks {
+        if test.postpones_last_checks {
             return Ok(());
         }
         self.progress.gaps.extend(self.run.audit_finally(&self.core.names).await);
@@ -336,6 +337,17 @@ impl Recovery<'_> {
         };
         let retries = unless_interrupted(&run.interrupt, measured).await.unwrap_or_else(|| Ok(Vec::new()));
         retries.map_err(|error| run.history_error(error))
+    }
+
+    async fn check_last(&mut self) -> Result<(), RunError> {
+        let is_failing = |retry: &Retry| matches!(retry.outcome, RetryOutcome::Failed | RetryOutcome::Suspect);
+        let has_recovered = self.failures.is_empty() && !self.progress.retries.iter().any(is_failing);
+        if self.run.test.postpones_last_checks && has_recovered && !self.run.is_interrupted() {
+            let unfinished = self.run.actors.check_last(self.clients, &self.core).await?;
+            self.failures = unfinished.failures;
+            self.progress.retries.extend(unfinished.retries);
+        }
+        Ok(())
     }
 
     /// The time from `idle` until now does not count as time for recovery.

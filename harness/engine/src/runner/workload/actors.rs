@@ -72,7 +72,7 @@ pub(crate) trait ActorKind: Sync {
     fn gaps(&self, record: &Record, ends: &CommandEnds, remarks: Vec<Remark>) -> Vec<Gap>;
 }
 
-/// The actors of one run. The runner calls `prepare`, `begin`, `work`, `finish` and `resume` in this order.
+/// The actors of one run. The runner calls `prepare`, `begin`, `work`, `finish`, `resume` and `check_last` in this order.
 pub(crate) trait Actors: Send + Sync {
     /// Serves the actors' requests to the runner, for as long as it is polled.
     fn serve(&self) -> BoxFuture<'_, Infallible> {
@@ -96,6 +96,11 @@ pub(crate) trait Actors: Send + Sync {
     /// Returns the actors as a load that goes on after those operations, if they have requests to measure.
     fn resume<'a>(&'a self, _resumption: Resumption<'a>) -> Result<Option<Box<dyn Load + 'a>>, RunError> {
         Ok(None)
+    }
+
+    /// Performs the checks that `finish` has postponed.
+    fn check_last<'a>(&'a self, _clients: &'a Clients, _core: &'a Core) -> BoxFuture<'a, Result<Unfinished, RunError>> {
+        Box::pin(async { Ok(Unfinished::default()) })
     }
 
     /// Returns the gaps that the history does not show.
@@ -174,7 +179,7 @@ pub(crate) struct Core {
 #[derive(Default)]
 pub(crate) struct Unfinished {
     pub failures: Vec<RecoveryFailure>,
-    /// The checks that the system has not served in the time for recovery.
+    /// The checks that the system has not served at their first start.
     pub retries: Vec<Retry>,
     pub gaps: Vec<Gap>,
     /// The time that the user's checks have taken.

@@ -86,7 +86,7 @@ impl Undecided {
             Undecided::Unknown => "had a checker that could not decide",
             Undecided::Nothing => "proved nothing",
             Undecided::Interrupted => "did not run to the end",
-            Undecided::Unconfirmed => "missed a limit that there was no time to confirm",
+            Undecided::Unconfirmed => "missed a limit that no replay has confirmed or ruled out",
             Undecided::NotRecovered => "did not recover after the load, although replays with more time did",
             Undecided::NotRepeated => "missed a limit that replays with other seeds kept",
             Undecided::Overloaded => "missed a limit under a load that the system need not bear",

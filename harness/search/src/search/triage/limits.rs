@@ -20,8 +20,9 @@ use crate::{
     statistics::Rate,
     store::{RunDir, read_json},
     test::RunSpec,
+    verdict::{Evidence, RetryOutcome},
 };
-use std::{fs, time::Duration};
+use std::{fs, path::Path, time::Duration};
 
 /// The number of replays in which a missed limit has to come back, each with no other trial beside it.
 const ALONE: u32 = 2;
@@ -63,6 +64,12 @@ fn longest_outage(results: &Results) -> Option<Duration> {
     let (longest, last) = (*counts.get(AvailabilityRule::LONGEST)?, *counts.get(AvailabilityRule::LAST_WAIT)?);
     let after_load = results.aftermath.as_ref().and_then(|it| it.served_after_ms).filter(|_| last >= longest);
     Some(Duration::from_millis(longest + after_load.unwrap_or(0)))
+}
+
+/// Returns whether a request was still failing when a violation ended a run. That violation may be accepted.
+fn has_withheld_load(run: &Path) -> bool {
+    let evidence = read_json::<Evidence>(&RunDir::new(run).evidence());
+    evidence.is_ok_and(|evidence| evidence.retries.iter().any(|retry| retry.outcome == RetryOutcome::Withheld))
 }
 
 impl Search<'_> {
@@ -202,7 +209,8 @@ impl Search<'_> {
         let (again, others): (Vec<_>, Vec<_>) = limits.into_iter().partition(is_doubted);
         replays.is_running = false;
         // A replay that proves nothing, for example because no fault took effect, does not speak for the system.
-        let is_vain = shown.obstacle.as_ref().is_some_and(|(kind, _)| *kind == Undecided::Nothing);
+        let is_vain = shown.obstacle.as_ref().is_some_and(|(kind, _)| *kind == Undecided::Nothing)
+            || (doubt.is_after_load && has_withheld_load(run.folder));
         if again.is_empty() && is_vain && (replays.rounds.len() == 1 || replays.shown > 0) {
             replays.vain += 1;
             if replays.vain == Tally::TRIES {

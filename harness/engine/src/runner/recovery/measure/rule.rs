@@ -12,6 +12,7 @@ use super::{
 };
 use crate::{
     span::Span,
+    test::Ability,
     verdict::{Retry, RetryOutcome, Sample, Slowdown},
 };
 use std::time::Duration;
@@ -183,11 +184,20 @@ impl<'a> Judge<'a> {
             None
         } else if would_be_late || self.was_failing_before_checks() {
             Some(RetryOutcome::Unobserved)
-        } else if tries[0].begun >= pause.end {
-            Some(RetryOutcome::FollowedChecks)
-        } else {
+        } else if tries[0].begun < pause.end {
             None
+        } else if self.has_met_no_healed_fault() {
+            Some(RetryOutcome::OnlyAfterChecks)
+        } else {
+            Some(RetryOutcome::FollowedChecks)
         }
+    }
+
+    /// Returns whether a command has run after no fault at all before the checks. Other series lack their earlier tries.
+    fn has_met_no_healed_fault(&self) -> bool {
+        let mut earlier = self.series.tries.iter().filter(|attempt| attempt.begun < self.calm.pause.end);
+        matches!(self.series.ability, Ability::Command { .. })
+            && earlier.all(|attempt| self.calm.heal_before(attempt.begun, attempt.ended).is_none())
     }
 
     /// Returns whether a try has failed between the last fault and the checks, or between two faults without a later success.

@@ -1,6 +1,9 @@
 //! Commands as the actors of a run.
 
-use super::{CommandRunner, evidence, exits, load::CommandLoad};
+use super::{
+    CommandRunner, evidence, exits,
+    load::{CommandLoad, unused_process},
+};
 use crate::{
     checker::{self, Record, Remark, Situation},
     future::BoxFuture,
@@ -10,12 +13,14 @@ use crate::{
     runner::{
         Clients, RunError,
         recovery::measure::Load,
-        workload::actors::{ActorKind, Actors, CommandEnds, Ending, NewClient, Resumption, Setting, Unfinished, Work},
+        workload::actors::{
+            ActorKind, Actors, CommandEnds, Core, Ending, NewClient, Resumption, Setting, Unfinished, Work,
+        },
     },
     test::{CommandKind, Commands, Test},
-    verdict::{Gap, Harm, Judged, Topic, Trouble},
+    verdict::{Gap, Harm, Judged, RetryOutcome, Topic, Trouble},
 };
-use std::{collections::BTreeSet, convert::Infallible, io, mem, time::Duration};
+use std::{collections::BTreeSet, convert::Infallible, io, mem, sync::atomic::Ordering::Relaxed, time::Duration};
 
 impl ActorKind for Commands {
     fn create<'a>(&'a self, setting: Setting<'a>) -> Result<Box<dyn Actors + 'a>, RunError> {
@@ -95,15 +100,28 @@ impl Actors for CommandRunner<'_> {
             }
             let (mut process, last, begun) = (next_process, self.last_commands(), self.cluster.now());
             self.run_each(&last, clients, &mut process, &core.names).await.map_err(|error| self.run_error(error))?;
-            let failures = exits::hangs(&lock(&self.state).ends);
-            let retries = mem::take(&mut lock(&self.state).tries.unserved_checks);
-            let has_recovered = failures.is_empty() && retries.is_empty();
+            let Unfinished { failures, retries, .. } = self.shortfalls_of_checks();
+            let has_recovered = failures.is_empty() && retries.iter().all(|it| it.outcome != RetryOutcome::Failed);
             let checks = if self.has_last_checks() { self.cluster.now() - begun } else { Duration::ZERO };
             let gaps = Vec::from_iter(self.await_children().await);
             if let Some(walk) = self.cluster.test().walk.as_ref().filter(|_| has_recovered) {
                 self.walk(walk, clients, &mut process).await.map_err(|error| self.run_error(error))?;
             }
             Ok(Unfinished { failures, retries, gaps, checks })
+        })
+    }
+
+    fn check_last<'a>(&'a self, clients: &'a Clients, core: &'a Core) -> BoxFuture<'a, Result<Unfinished, RunError>> {
+        Box::pin(async move {
+            let checks = self.last_checks();
+            if checks.is_empty() || lock(&self.state).has_failed {
+                return Ok(Unfinished::default());
+            }
+            self.is_resumed.store(false, Relaxed);
+            self.cluster.sleep(Duration::from_millis(self.cluster.test().recovery_ms)).await;
+            let process = &mut unused_process(clients);
+            self.run_each(&checks, clients, process, &core.names).await.map_err(|error| self.run_error(error))?;
+            Ok(self.shortfalls_of_checks())
         })
     }
 
@@ -134,6 +152,12 @@ impl Actors for CommandRunner<'_> {
 }
 
 impl CommandRunner<'_> {
+    fn shortfalls_of_checks(&self) -> Unfinished {
+        let mut state = lock(&self.state);
+        let retries = mem::take(&mut state.tries.unserved_checks);
+        Unfinished { failures: exits::hangs(&state.ends), retries, ..Unfinished::default() }
+    }
+
     fn run_error(&self, error: io::Error) -> RunError {
         RunError::Io { path: self.folder.clone(), error }
     }

@@ -29,11 +29,14 @@ impl<'a> CommandRunner<'a> {
         }
     }
 
+    pub(super) fn last_checks(&self) -> Vec<&'a str> {
+        let has_unfinished = lock(&self.state).has_unfinished;
+        self.endings(if has_unfinished { &[Eventually] } else { &[Finally, Eventually] })
+    }
+
     /// Returns the commands that run after the faults.
     pub(super) fn last_commands(&self) -> Vec<&'a str> {
-        let kinds: &[CommandKind] =
-            if lock(&self.state).has_unfinished { &[Eventually] } else { &[Finally, Eventually] };
-        let mut checks = if self.has_last_checks() { self.endings(kinds) } else { Vec::new() };
+        let mut checks = if self.has_last_checks() { self.last_checks() } else { Vec::new() };
         if self.cluster.activity.are_commands_stopped.load(Relaxed) {
             checks.splice(0..0, self.commands.of(&[Anytime]));
         }
@@ -81,7 +84,8 @@ impl<'a> CommandRunner<'a> {
         process: &mut ProcessId,
     ) -> io::Result<bool> {
         let recovery = Duration::from_millis(self.cluster.test().recovery_ms);
-        let (first_start, mut late) = (self.cluster.now(), None);
+        let had_before = if self.cluster.test().postpones_last_checks { recovery } else { Duration::ZERO };
+        let (first_start, mut late, mut repeated) = (self.cluster.now(), None, None);
         while let Some(started) = self.start(name, node)? {
             let (ability, begun) = (started.ability(None), self.cluster.now());
             let cut = Box::pin(unless(self.interrupt, self.timeout()));
@@ -97,7 +101,8 @@ impl<'a> CommandRunner<'a> {
             if *self.interrupt.borrow() {
                 break;
             }
-            let waited = begun - first_start;
+            let waited = had_before + (begun - first_start);
+            repeated.get_or_insert_with(|| Retry::new(ability.clone(), RetryOutcome::Repeated, &error));
             if waited >= recovery && late.is_none() {
                 late = Some(Retry { time: Some(event.time), ..Retry::new(ability, RetryOutcome::Failed, error) });
             }
@@ -106,7 +111,7 @@ impl<'a> CommandRunner<'a> {
             }
             self.cluster.sleep(if late.is_some() { recovery } else { recovery / PAUSE_PARTS }).await;
         }
-        lock(&self.state).tries.unserved_checks.extend(late);
+        lock(&self.state).tries.unserved_checks.extend(late.or(repeated));
         Ok(true)
     }
 }

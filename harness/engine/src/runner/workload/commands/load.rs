@@ -4,6 +4,7 @@ use super::CommandRunner;
 use crate::{
     future::BoxFuture,
     generator::Generator,
+    history::ProcessId,
     lock,
     runner::{
         Clients,
@@ -26,6 +27,12 @@ pub(super) struct CommandLoad<'a> {
     pub clients: &'a Arc<Clients>,
     pub calm: &'a Calm,
     pub generator: Mutex<Option<Box<dyn Generator>>>,
+}
+
+/// Returns a process number from which on the history has none.
+pub(super) fn unused_process(clients: &Clients) -> ProcessId {
+    let last = clients.history.so_far().iter().map(|start| start.process).max().unwrap_or(0);
+    (last + 1).next_multiple_of(clients.concurrency)
 }
 
 impl Load for CommandLoad<'_> {
@@ -55,12 +62,10 @@ impl Load for CommandLoad<'_> {
         let generator = lock(&self.generator).take().expect("a load runs once");
         Box::pin(async move {
             let (runner, clients) = (self.runner, self.clients);
-            let last_process = clients.history.so_far().iter().map(|start| start.process).max().unwrap_or(0);
-            let first = (last_process + 1).next_multiple_of(clients.concurrency);
             let mut work =
                 Work { clients, generator, end: u64::MAX, stop, heal: &|| {}, healed: stop, abort: runner.interrupt };
             runner.is_resumed.store(true, Relaxed);
-            runner.run_drivers(&mut work, first).await.map(drop)
+            runner.run_drivers(&mut work, unused_process(clients)).await.map(drop)
         })
     }
 

@@ -34,7 +34,7 @@ pub(super) struct Tries {
     unexpected: BTreeMap<Ability, String>,
     /// The expected error with which one of the last checks has just failed.
     pub error_of_check: Option<String>,
-    /// The last checks that have had such errors for the whole time for recovery.
+    /// The last checks that have had such errors.
     pub unserved_checks: Vec<Retry>,
 }
 
@@ -158,6 +158,6 @@ impl CommandRunner<'_> {
     }
 
     pub(super) fn has_last_checks(&self) -> bool {
-        !self.cluster.test().skips_last_checks && !self.commands.of(&[Finally, Eventually]).is_empty()
+        !self.cluster.test().postpones_last_checks && !self.commands.of(&[Finally, Eventually]).is_empty()
     }
 }
