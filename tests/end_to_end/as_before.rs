@@ -276,7 +276,7 @@ node = { command = ['sh', '-c', 'mkdir /tmp/{name} || date +%s >/tmp/again; exec
     let (removal, repair) = (": >/tmp/removed", "rm -f /tmp/again");
     for (seconds, check, seed) in [(15, "sleep 20", 0), (6, "sleep 3.5", 0), (999, removal, 1), (999, repair, 1)] {
         let said = simulate(service(seconds, check), seed, 3);
-        assert!(said.contains("raise --recovery (in a control run with later checks)"), "{said}");
+        assert!(said.contains("raise --recovery (in a second run with later checks"), "{said}");
     }
     let said = simulate(service(2, "sleep 20"), 1, 0);
     assert!(said.contains("runs again with later checks") && !said.contains("only after the last"), "{said}");
@@ -290,7 +290,7 @@ node = { command = ['sh', '-c', 'mkdir /tmp/{name} || date +%s >/tmp/again; exec
 
 #[test]
 #[ignore = "needs a sandbox"]
-fn a_check_sees_later_work_and_passes_by_no_cleanup_of_its_own() {
+fn a_check_sees_work_after_the_only_fault_and_gets_a_note_if_it_is_repeated() {
     let queue = |seconds_of_outage: u32, cleanup: &str| {
         let worker = format!(
             "mkdir /tmp/$1 2>/dev/null || {{ : >/tmp/again; sleep {seconds_of_outage}; }}; while sleep 0.5; do rm -f /tmp/job; done"
@@ -301,11 +301,10 @@ fn a_check_sees_later_work_and_passes_by_no_cleanup_of_its_own() {
         let scripts = [("serial_driver_a", "[ ! -e /tmp/again ] || : >/tmp/job"), ("eventually_a", check.as_str())];
         (machine(description, &scripts).file("worker.sh", &worker), "--rate 2")
     };
-    for (cleanup, seed) in [("rm /tmp/job;", 1), ("", 0)] {
-        assert!(simulate(queue(999, cleanup), seed, 3).contains("eventually_a did not work again"));
-        let said = simulate(queue(3, cleanup), seed, 0);
-        assert!(!said.contains("must not clean up") && !said.contains("no later work"), "{said}");
-    }
+    assert!(simulate(queue(999, ""), 0, 3).contains("eventually_a did not work again"));
+    let said = simulate(queue(3, ""), 0, 0);
+    assert!(!said.contains("no later work"), "{said}");
+    assert!(simulate(queue(999, "rm /tmp/job;"), 1, 0).contains("must not clean up"));
 }
 
 #[test]

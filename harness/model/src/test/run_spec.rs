@@ -19,8 +19,7 @@ pub struct RunSpec {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub abilities_to_repeat: Vec<Ability>,
     /// Set in a run that has to show what the last checks may hide. The load goes on right after the faults, and the scripts
-    /// that check come after it and after the time for recovery. A system's own check is left out, because its history lacks
-    /// that load.
+    /// that check come after it. A system's own check is left out, because its history lacks that load.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub postpones_last_checks: bool,
     /// Set in a replay for `explain`, which needs them even if the run is valid.

@@ -73,7 +73,8 @@ pub enum RetryOutcome {
     FollowedChecks,
     /// The same holds for all faults of the run, so the checks have seen no work after any of them.
     OnlyAfterChecks,
-    /// A last check has had an expected error, and was started again. Its first try may have cleaned up.
+    /// A last check has had an expected error, and was started again. Its first try may have cleaned up, or may only
+    /// have made the system replace a connection. No second run can tell these apart.
     Repeated,
     /// A fault was not undone, so nothing is demanded.
     NotHealed,
@@ -265,8 +266,8 @@ impl Evidence {
     }
 
     /// Takes back the notes about the recoveries that a run with postponed checks has observed. If that run has a failure,
-    /// its accusation takes their place.
-    pub fn decide_unobserved(&mut self, control: &Evidence) {
+    /// its accusation takes their place. Unless it repeats this run exactly, its faults may have missed what has failed here.
+    pub fn decide_unobserved(&mut self, control: &Evidence, is_exact: bool) {
         let is_left_out = |gap: &Gap| match &gap.kind {
             GapKind::Faults | GapKind::IdleNemesis { .. } | GapKind::Skipped { topic: Topic::FinallyNotRun { .. } } => {
                 self.gaps.iter().all(|own| own.kind != gap.kind)
@@ -279,8 +280,13 @@ impl Evidence {
         let is_clear = |other: &Retry| matches!(other.outcome, RetryOutcome::Worked | RetryOutcome::Failed);
         let is_decided = |retry: &mut Retry| {
             let mut alike = control.retries.iter().filter(|other| other.ability.key() == retry.ability.key());
-            use RetryOutcome::*;
-            matches!(retry.outcome, Unobserved | FollowedChecks | OnlyAfterChecks | Repeated) && alike.all(is_clear)
+            match retry.outcome {
+                RetryOutcome::Unobserved if !is_exact => alike.any(|other| other.outcome == RetryOutcome::Failed),
+                RetryOutcome::Unobserved | RetryOutcome::FollowedChecks | RetryOutcome::OnlyAfterChecks => {
+                    alike.all(is_clear)
+                }
+                _ => false,
+            }
         };
         let mut closed = Vec::from_iter(self.retries.extract_if(.., is_decided).filter_map(|retry| retry.gap()));
         // Several kinds may share one note.
@@ -329,10 +335,10 @@ mod tests {
     #[test]
     fn only_a_second_run_with_the_same_faults_takes_back_a_note_about_the_last_checks() {
         let idle = Gap::new(GapKind::IdleNemesis { nemesis: "kill".to_owned() }, Weight::ProvesNothing, "no kill");
-        for (gaps, notes) in [(vec![], 0), (vec![idle], 1)] {
+        for (gaps, is_exact, notes) in [(vec![], true, 0), (vec![idle], true, 1), (vec![], false, 1)] {
             let mut evidence = Evidence::default();
             evidence.add_retry(Retry::new(test("a"), RetryOutcome::Unobserved, ""));
-            evidence.decide_unobserved(&Evidence { gaps, ..Evidence::default() });
+            evidence.decide_unobserved(&Evidence { gaps, ..Evidence::default() }, is_exact);
             assert_eq!(evidence.gaps.len(), notes);
         }
     }

@@ -39,7 +39,7 @@ fn has_early_checks(test: &RunSpec) -> bool {
 /// Returns whether the last checks may have hidden a failure: by their time, by changing data, or as its excuse.
 pub(super) fn needs_postponed_checks(test: &RunSpec, evidence: &Evidence) -> bool {
     let may_be_hidden = |retry: &Retry| match retry.outcome {
-        RetryOutcome::Unobserved | RetryOutcome::Repeated => true,
+        RetryOutcome::Unobserved => true,
         // The other trials of a search have load after their faults.
         RetryOutcome::OnlyAfterChecks => !test.confirms_outages,
         RetryOutcome::NotRepeatable => has_early_checks(test) && matches!(retry.ability, Ability::Command { .. }),

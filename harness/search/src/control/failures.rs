@@ -33,13 +33,20 @@ impl Without {
 /// Adds the violations and the failed recovery of a control run. Returns whether there was any. Other limits are left out,
 /// because a busy machine may miss them.
 pub(super) fn adopt(control: &Control, without: Without, evidence: &mut Evidence, results: &mut Results) -> bool {
-    let (folder, words) = (without.folder(), without.words());
+    let folder = without.folder();
+    let (place, fact) = match without {
+        Without::Faults => ("in a control run without faults", "The test also fails without faults"),
+        Without::EarlyChecks => (
+            "in a second run with later checks; see the folder `later-checks`",
+            "The test fails if its load goes on before the last checks",
+        ),
+    };
     let mut failures = control.evidence.standing();
     failures.retain(|failure| !failure.is_limit() || failure.symptom().is_of_recovery());
     failures.retain(|failure| !control.evidence.may_follow_from_checks(failure));
     failures.retain(|failure| !evidence.standing().iter().any(|own| own.is_same_bug(failure)));
     for failure in &failures {
-        let summary = format!("{} (in a control run {words})", failure.summary);
+        let summary = format!("{} ({place})", failure.summary);
         // Its times and its operations are those of another history.
         evidence.accusations.push(Accusation { summary: summary.clone(), time: None, ..(*failure).clone() });
         if without == Without::Faults {
@@ -47,8 +54,7 @@ pub(super) fn adopt(control: &Control, without: Without, evidence: &mut Evidence
         }
         let Some(own) = control.results.checkers.get(&failure.checker) else { continue };
         let original = own.violations.iter().find(|violation| violation.summary == failure.summary);
-        let mut explanation =
-            vec![format!("The test also fails {words}. The folder `{folder}` of this run has that run.")];
+        let mut explanation = vec![format!("{fact}. The folder `{folder}` of this run has that run.")];
         explanation.extend(original.into_iter().flat_map(|violation| violation.explanation.clone()));
         let violation =
             Violation { property: failure.property.clone(), summary, explanation, time: None, witness: Witness::None };

@@ -111,7 +111,7 @@ async fn run_with_controls<F: Future<Output = Ended>>(
         control.postpones_last_checks = true;
         let ended = Box::pin(run_with_controls(control, faults.clone(), None, run)).await;
         if let Some(control) = end(ended, Without::EarlyChecks, &folder, &mut evidence, &mut results) {
-            evidence.decide_unobserved(&control.evidence);
+            evidence.decide_unobserved(&control.evidence, test.deterministic);
             evidence.doubt_by_checks(&control.evidence, &mut results);
         }
     }

@@ -118,7 +118,6 @@ impl Actors for CommandRunner<'_> {
                 return Ok(Unfinished::default());
             }
             self.is_resumed.store(false, Relaxed);
-            self.cluster.sleep(Duration::from_millis(self.cluster.test().recovery_ms)).await;
             let process = &mut unused_process(clients);
             self.run_each(&checks, clients, process, &core.names).await.map_err(|error| self.run_error(error))?;
             Ok(self.shortfalls_of_checks())

@@ -84,7 +84,6 @@ impl<'a> CommandRunner<'a> {
         process: &mut ProcessId,
     ) -> io::Result<bool> {
         let recovery = Duration::from_millis(self.cluster.test().recovery_ms);
-        let had_before = if self.cluster.test().postpones_last_checks { recovery } else { Duration::ZERO };
         let (first_start, mut late, mut repeated) = (self.cluster.now(), None, None);
         while let Some(started) = self.start(name, node)? {
             let (ability, begun) = (started.ability(None), self.cluster.now());
@@ -101,7 +100,7 @@ impl<'a> CommandRunner<'a> {
             if *self.interrupt.borrow() {
                 break;
             }
-            let waited = had_before + (begun - first_start);
+            let waited = begun - first_start;
             repeated.get_or_insert_with(|| Retry::new(ability.clone(), RetryOutcome::Repeated, &error));
             if waited >= recovery && late.is_none() {
                 late = Some(Retry { time: Some(event.time), ..Retry::new(ability, RetryOutcome::Failed, error) });
