@@ -35,6 +35,9 @@ pub struct Retry {
     /// Whether a try has taken longer than the time for recovery. For a suspect without a sample, that is its only failure.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_slow: bool,
+    /// Whether it was failing before the last checks, so that these have not begun its outage.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub was_failing: bool,
     /// How long the queues have needed to give out their last item, in ns.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub drain_ns: Option<u64>,
@@ -69,7 +72,7 @@ pub enum RetryOutcome {
     /// that postpones them has to decide.
     Unobserved,
     /// It has worked, but was not tried between the last fault and the last checks. Most runs that end in a fault have this
-    /// outcome, and nothing in them has failed, so it causes no second run.
+    /// outcome, and their earlier faults had load after them, so it causes no second run.
     FollowedChecks,
     /// The same holds for all faults of the run, so the checks have seen no work after any of them.
     OnlyAfterChecks,
@@ -100,6 +103,7 @@ impl Retry {
             time: None,
             sample: None,
             is_slow: false,
+            was_failing: false,
             drain_ns: None,
             slowdown: None,
         }

@@ -150,9 +150,10 @@ impl Doubts {
         evidence.gaps.retain(|gap| !failed_after_checks(gap).is_some_and(fails_in_control));
         let known = evidence.accusations.len();
         evidence.decide_suspects(&self.suspects, &control.evidence.retries);
-        // An outage may need both a fault and the checks. A real run may lack it by chance, so it decides only about those that
-        // follow a doubtful failure of a node.
-        if has_early_checks(test) && (test.deterministic || !evidence.after_checks.is_empty()) {
+        // An outage may need both a fault and the checks. A real run may lack it by chance, so it does not decide about one that
+        // had begun before them.
+        let had_begun = evidence.retries.iter().any(|retry| retry.outcome == RetryOutcome::Failed && retry.was_failing);
+        if has_early_checks(test) && (test.deterministic || !had_begun || !evidence.after_checks.is_empty()) {
             let outages = evidence.accusations[known..].iter().map(|outage| outage.origin.identity.clone());
             evidence.after_checks.extend(outages);
         }

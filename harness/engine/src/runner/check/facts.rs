@@ -61,8 +61,14 @@ pub(crate) struct ChecksEnd {
 }
 
 impl ChecksEnd {
-    /// Returns whether a node has shown this violation only later.
-    pub(crate) fn precedes(&self, accusation: &Accusation) -> bool {
+    /// Returns the violations that nodes have shown only after this moment.
+    pub(crate) fn only_later(&self, accusations: &[Accusation]) -> Vec<Identity> {
+        let (later, earlier): (Vec<_>, Vec<_>) = accusations.iter().partition(|accusation| self.precedes(accusation));
+        let new = later.into_iter().filter(|accusation| !earlier.iter().any(|other| other.is_same_bug(accusation)));
+        new.map(|accusation| accusation.origin.identity.clone()).collect()
+    }
+
+    fn precedes(&self, accusation: &Accusation) -> bool {
         match accusation.checker.as_str() {
             LOGS => !self.lines.contains(&accusation.origin.identity),
             PROCESSES | checker::assertions::NAME => accusation.time > Some(self.time),

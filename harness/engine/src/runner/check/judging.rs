@@ -56,8 +56,7 @@ pub(crate) fn judge(mut facts: Facts) -> (Results, Evidence) {
     let node_ends = facts.node_ends.iter().map(|end| crashes::recorded(end, facts.clock.time(end.noticed)));
     evidence.add_ends(node_ends.chain(facts.command_ends.values().cloned()).collect());
     if let Some(end) = &facts.progress.checks_end {
-        let later = evidence.accusations.iter().filter(|accusation| end.precedes(accusation));
-        evidence.after_checks = later.map(|accusation| accusation.origin.identity.clone()).collect();
+        evidence.after_checks = end.only_later(&evidence.accusations);
     }
     let mut checkers = BTreeMap::from_iter(judged.into_iter().map(|(name, judged)| (name, judged.result)));
     for (name, result) in checkers.iter_mut().filter(|(_, result)| result.verdict == Verdict::Valid) {

@@ -94,7 +94,8 @@ pub fn line_of_crashed_child(program: &str, signal: Signal) -> String {
     format!("{program}{DIED}{signal}")
 }
 
-/// Returns whether a stored message is this one without its function, without the part in brackets, or with a pointer for its error.
+/// Returns whether a stored message is this one without its function, without the part in brackets, or with a pointer
+/// in place of its error.
 pub(super) fn is_short_form(stored: &str, message: &str) -> bool {
     let has_pointer_for_error = match (split_at_line(stored), split_at_line(message)) {
         (Some((start, stored_line)), Some((_, line))) => crash::is_pointer(start) && says(stored_line, line),

@@ -83,6 +83,7 @@ pub(super) fn judge(all: &[Series], calm: &Calm, now: u64, is_sampled: impl Fn(&
         {
             standing.retry = retry(series, outcome, None);
         }
+        standing.retry.was_failing = calm.checks > 0 && judge.was_failing_before_checks();
         standings.push(standing);
     }
     standings
