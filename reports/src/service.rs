@@ -31,6 +31,10 @@ pub struct Stretch {
 /// Returns the periods of the workload phase, computed from the times of successful operations. The availability
 /// windows in the results are longer than many outages, so they are used only if there is no history.
 pub fn stretches(run: &Run) -> Vec<Stretch> {
+    // One script may succeed while the system serves no other, so their history does not show this.
+    if run.test.as_ref().is_some_and(|test| test.commands.is_some()) {
+        return Vec::new();
+    }
     let recorded = run.operations.iter().filter_map(|operation| operation.end_time).max();
     let end = if run.workload_end > 0 { run.workload_end.min(run.end) } else { run.end };
     // It is unknown whether clients were served after the end of a killed run's record.

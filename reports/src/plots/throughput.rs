@@ -80,9 +80,13 @@ fn areas(canvas: &Canvas, frame: &Frame, buckets: &Buckets, bottom: f64, y: impl
 
 /// Draws a strip that shows when clients were served.
 fn availability(canvas: &Canvas, run: &Run, frame: &Frame, top: f64) -> Drawn {
+    let stretches = service::stretches(run);
+    if stretches.is_empty() {
+        return Ok(());
+    }
     canvas.text("availability", (LEFT - 8.0, top + STRIP / 2.0), 11.0, INK, Align::Right)?;
     let mut short = Vec::new();
-    for stretch in service::stretches(run) {
+    for stretch in stretches {
         let (left, right) = (frame.axis.x(stretch.start), frame.axis.x(stretch.end));
         let (from, to) = ((left, top), (right, top + STRIP));
         match stretch.service {

@@ -240,7 +240,7 @@ const charts = {
       });
       ctx.textAlign = 'right';
       ctx.fillStyle = theme.ink;
-      ctx.fillText('served', LEFT - 8, base + 10 + strip / 2);
+      if (data.service.length) ctx.fillText('served', LEFT - 8, base + 10 + strip / 2);
       this.base = base;
     },
     tip(px, py) {
