@@ -177,6 +177,8 @@ fn a_harmless_check_excuses_no_failure_of_a_driver_and_one_that_cleans_up_does()
     simulate(after_restart(&format!("[ -e /tmp/removed ] || exit 0; {assertion}"), ": >/tmp/removed"), 0, 0);
     let needs_both = "[ -e /tmp/removed ] && [ -e /tmp/again ] || exit 0; echo no table; exit 1";
     simulate(after_restart(needs_both, ": >/tmp/removed"), 0, 2);
+    let said = simulate(after_restart("[ ! -e /tmp/checked ] || sleep 99 &", ": >/tmp/checked"), 0, 0);
+    assert!(said.contains("whose later assertions were not read"), "{said}");
 }
 
 #[test]
@@ -274,23 +276,38 @@ node = { command = ['sh', '-c', 'mkdir /tmp/{name} || date +%s >/tmp/again; exec
         (machine(description, &[("serial_driver_a", &driver), ("eventually_a", check)]), "--rate 10")
     };
     let (removal, repair) = (": >/tmp/removed", "rm -f /tmp/again");
-    for (seconds, check, seed) in [(15, "sleep 20", 0), (6, "sleep 3.5", 0), (999, removal, 1), (999, repair, 1)] {
-        let said = simulate(service(seconds, check), seed, 3);
-        assert!(said.contains("raise --recovery (in a second run with later checks"), "{said}");
-    }
-    let said = simulate(service(2, "sleep 20"), 1, 0);
-    assert!(said.contains("runs again with later checks") && !said.contains("only after the last"), "{said}");
     // No driver runs between this fault and the check, so none fails.
-    assert!(simulate(service(999, repair), 0, 3).contains("with later checks"));
-    let [early, late] = ["1s", "3900ms"]
-        .map(|start| format!("nemesis = 'kill', nodes = ['n1'], start = '{start}', duration = '100ms'"));
-    let said = after_restart("", "").0.faults(&[&early, &late]).simulate(&format!("{OPTIONS} --rate 10"), 0);
-    assert!(said.contains("saw no later work") && !said.contains("runs again"), "{said}");
+    for (seconds, check) in [(15, "sleep 20"), (6, "sleep 3.5"), (999, repair)] {
+        let said = simulate(service(seconds, check), 0, 3);
+        assert!(said.contains("raise --recovery (in a second run with later checks"), "{said}");
+        assert!(said.contains("the charts and the history show the first run"), "{said}");
+    }
+    // A driver that is failing goes on before the check, so one run decides.
+    for (seconds, check, code) in [(999, removal, 3), (999, repair, 3), (2, removal, 0), (2, "sleep 20", 0)] {
+        let said = simulate(service(seconds, check), 1, code);
+        assert!(!said.contains("later checks") && !said.contains("only after the last"), "{said}");
+    }
+    assert!(simulate(service(999, "echo a loss; exit 1"), 1, 1).contains("a loss"));
 }
 
 #[test]
 #[ignore = "needs a sandbox"]
-fn a_check_sees_work_after_the_only_fault_and_gets_a_note_if_it_is_repeated() {
+fn each_kind_of_fault_gets_load_before_the_last_checks() {
+    let run = |first_nemesis: &str, code| {
+        let early = format!("nemesis = '{first_nemesis}', nodes = ['n1'], start = '1s', duration = '100ms'");
+        let late = "nemesis = 'kill', nodes = ['n1'], start = '3900ms', duration = '100ms'";
+        let driver = if code == 0 { "" } else { "[ ! -e /tmp/again ] || { echo the sum is wrong; exit 1; }" };
+        let (system, options) = after_restart(driver, "rm -f /tmp/again");
+        system.faults(&[&early, late]).simulate(&format!("{OPTIONS} {options}"), code)
+    };
+    let said = run("kill", 0);
+    assert!(said.contains("saw no later work") && !said.contains("runs again"), "{said}");
+    assert!(run("pause", 1).contains("in a second run with later checks"));
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_check_sees_new_work_after_the_only_fault_and_after_its_own_failure() {
     let queue = |seconds_of_outage: u32, cleanup: &str| {
         let worker = format!(
             "mkdir /tmp/$1 2>/dev/null || {{ : >/tmp/again; sleep {seconds_of_outage}; }}; while sleep 0.5; do rm -f /tmp/job; done"
@@ -304,7 +321,26 @@ fn a_check_sees_work_after_the_only_fault_and_gets_a_note_if_it_is_repeated() {
     assert!(simulate(queue(999, ""), 0, 3).contains("eventually_a did not work again"));
     let said = simulate(queue(3, ""), 0, 0);
     assert!(!said.contains("no later work"), "{said}");
-    assert!(simulate(queue(999, "rm /tmp/job;"), 1, 0).contains("must not clean up"));
+    for seed in [0, 1] {
+        assert!(simulate(queue(999, "rm /tmp/job;"), seed, 3).contains("eventually_a did not work again"));
+        assert!(!simulate(queue(3, "rm /tmp/job;"), seed, 0).contains("started again"));
+    }
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_repeated_check_need_not_work_a_second_time() {
+    let service = |second_time: &str| {
+        let description = "commands.expected = ['busy']
+node = { command = ['sh', '-c', 'mkdir /tmp/{name} || : >/tmp/again; exec sleep 999'], ready = ['true'] }";
+        let check = format!(
+            "[ ! -e /tmp/done ] || {{ {second_time}; }}; ! rm /tmp/again || {{ echo busy; exit 1; }}; : >/tmp/done"
+        );
+        (machine(description, &[("serial_driver_a", ""), ("eventually_a", &check)]), "--rate 10")
+    };
+    assert!(!simulate(service(":"), 1, 0).contains("started again"));
+    assert!(simulate(service("echo no table; exit 1"), 1, 0).contains("passed only when it was started again"));
+    assert!(simulate(service("echo busy; exit 1"), 1, 0).contains("no better without faults"));
 }
 
 #[test]

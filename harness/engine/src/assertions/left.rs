@@ -4,7 +4,7 @@ use super::{Assertions, SUFFIX, Source, entries};
 use crate::store::RunDir;
 use std::{
     fs::File,
-    io::{BufRead, BufReader},
+    io::{self, BufRead, BufReader},
     path::Path,
 };
 
@@ -18,22 +18,27 @@ pub(crate) fn left_in(run: &RunDir, nodes: &[String]) -> Assertions {
         let name = place.file_name().unwrap_or_default().to_string_lossy();
         let node = nodes.iter().find(|node| name.split(['-', '.']).next() == Some(node)).cloned();
         let source = Source { name: node.clone().unwrap_or_else(|| "a command".to_owned()), node };
-        read(&if place.is_dir() { place.join(SUFFIX) } else { place }, &source, &mut assertions);
+        // The verdict of such a run already says that evidence is missing.
+        let _unread = read(&if place.is_dir() { place.join(SUFFIX) } else { place }, &source, &mut assertions);
     }
     assertions
 }
 
 /// Returns a sentence about the first violated assertion in the output folder of one program.
-pub(crate) fn violation_in(folder: &Path, source: &Source) -> Option<String> {
+pub(crate) fn violation_in(folder: &Path, source: &Source) -> io::Result<Option<String>> {
     let mut assertions = Assertions::default();
-    read(&folder.join(SUFFIX), source, &mut assertions);
-    Some(assertions.judge(&[], 0)?.violations.into_iter().next()?.property)
+    read(&folder.join(SUFFIX), source, &mut assertions)?;
+    let violations = assertions.judge(&[], 0).map(|result| result.violations).unwrap_or_default();
+    Ok(violations.into_iter().next().map(|violation| violation.property))
 }
 
-/// The verdict of such a run already says that evidence is missing, so errors need no remark.
-fn read(path: &Path, source: &Source, assertions: &mut Assertions) {
-    let Ok(file) = File::open(path) else { return };
-    for line in BufReader::new(file).split(b'\n').map_while(Result::ok) {
-        assertions.add(&line, source, 0);
+fn read(path: &Path, source: &Source, assertions: &mut Assertions) -> io::Result<()> {
+    let file = match File::open(path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+        opened => opened?,
+    };
+    for line in BufReader::new(file).split(b'\n') {
+        assertions.add(&line?, source, 0);
     }
+    Ok(())
 }

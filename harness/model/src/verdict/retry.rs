@@ -35,9 +35,9 @@ pub struct Retry {
     /// Whether a try has taken longer than the time for recovery. For a suspect without a sample, that is its only failure.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_slow: bool,
-    /// Whether it was failing before the last checks, so that these have not begun its outage.
+    /// Whether its last failure came after the last checks, so that these may have caused it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub was_failing: bool,
+    pub follows_checks: bool,
     /// How long the queues have needed to give out their last item, in ns.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub drain_ns: Option<u64>,
@@ -71,13 +71,13 @@ pub enum RetryOutcome {
     /// It has worked only after the last checks, and was failing before them, or would be late if their time counted. A run
     /// that postpones them has to decide.
     Unobserved,
-    /// It has worked, but was not tried between the last fault and the last checks. Most runs that end in a fault have this
-    /// outcome, and their earlier faults had load after them, so it causes no second run.
+    /// It has worked, but was not tried between the last fault and the last checks. An earlier fault of that kind had
+    /// load after it, so this causes no second run.
     FollowedChecks,
-    /// The same holds for all faults of the run, so the checks have seen no work after any of them.
+    /// The same, but the checks have seen no work after any fault of some kind.
     OnlyAfterChecks,
-    /// A last check has had an expected error, and was started again. Its first try may have cleaned up, or may only
-    /// have made the system replace a connection. No second run can tell these apart.
+    /// A last check has had an expected error, and was started again. Its first try may have cleaned up, and
+    /// no later start after new work has ruled that out.
     Repeated,
     /// A fault was not undone, so nothing is demanded.
     NotHealed,
@@ -103,7 +103,7 @@ impl Retry {
             time: None,
             sample: None,
             is_slow: false,
-            was_failing: false,
+            follows_checks: false,
             drain_ns: None,
             slowdown: None,
         }
@@ -157,14 +157,18 @@ impl Retry {
             }
             RetryOutcome::Unobserved => {
                 return remark(format!(
-                    "{ability} worked again only after the last checks, which may have hidden an outage"
+                    "{ability} worked again only after the last checks, which may have hidden an outage; \
+                     a simulation can decide that (--deterministic)"
                 ));
             }
             RetryOutcome::FollowedChecks | RetryOutcome::OnlyAfterChecks => {
                 return Some(Gap::skipped(Topic::RecoveryAfterChecks, ""));
             }
             RetryOutcome::Repeated => {
-                return remark(format!("{ability} was started again ({error}), so it must not clean up when it fails"));
+                return remark(format!(
+                    "{ability} passed only when it was started again ({error}); \
+                     that proves nothing if it cleans up when it fails"
+                ));
             }
             RetryOutcome::Undecided => (Weight::Remark, "its tries are too few to rule out chance"),
             RetryOutcome::Contended => (Weight::Remark, "its failures may be conflicts between clients; lower --rate"),

@@ -112,7 +112,8 @@ impl fmt::Display for Topic {
                 "the system got more than the time for recovery, because it gave only an error that is usual for it"
             }
             Topic::RecoveryAfterChecks => {
-                "no load came between the last fault and the last checks, so these saw no later work, and may have repaired an outage"
+                "no load came between the last fault and the last checks, so these saw no later work; \
+                 they must not repair the system or remove data"
             }
             Topic::ChecksAfterOutage => {
                 "the remaining checks of recovery were left out after a failure, so another one may be unseen"

@@ -11,6 +11,8 @@ use crate::{
 };
 use std::collections::BTreeSet;
 
+const LAST_CHECKS: &[CommandKind] = &[CommandKind::Finally, CommandKind::Eventually];
+
 pub(super) struct Doubts {
     /// The commands that hang after the faults, and may be meant to run for ever.
     overdue: BTreeSet<String>,
@@ -32,8 +34,7 @@ pub(super) struct Control {
 
 /// Returns whether scripts check the system before the drivers go on.
 fn has_early_checks(test: &RunSpec) -> bool {
-    let kinds = [CommandKind::Finally, CommandKind::Eventually];
-    !test.postpones_last_checks && test.commands.as_ref().is_some_and(|commands| !commands.of(&kinds).is_empty())
+    !test.postpones_last_checks && test.commands.as_ref().is_some_and(|commands| !commands.of(LAST_CHECKS).is_empty())
 }
 
 /// Returns whether the last checks may have hidden a failure: by their time, by changing data, or as its excuse.
@@ -94,6 +95,8 @@ impl Doubts {
                 test: None,
                 node: None,
             }));
+            let abilities = evidence.retries.iter().map(|retry| &retry.ability);
+            doubts.suspects.extend(abilities.filter(|it| CommandKind::is(&it.key(), LAST_CHECKS)).cloned());
         }
         for retry in evidence.retries.iter().filter(|retry| !matches!(retry.ability, Ability::Request { .. })) {
             if retry.outcome == RetryOutcome::Suspect && can_worsen {
@@ -150,10 +153,8 @@ impl Doubts {
         evidence.gaps.retain(|gap| !failed_after_checks(gap).is_some_and(fails_in_control));
         let known = evidence.accusations.len();
         evidence.decide_suspects(&self.suspects, &control.evidence.retries);
-        // An outage may need both a fault and the checks. A real run may lack it by chance, so it does not decide about one that
-        // had begun before them.
-        let had_begun = evidence.retries.iter().any(|retry| retry.outcome == RetryOutcome::Failed && retry.was_failing);
-        if has_early_checks(test) && (test.deterministic || !had_begun || !evidence.after_checks.is_empty()) {
+        // An outage may need both a fault and the checks.
+        if evidence.retries.iter().any(|retry| retry.outcome == RetryOutcome::Failed && retry.follows_checks) {
             let outages = evidence.accusations[known..].iter().map(|outage| outage.origin.identity.clone());
             evidence.after_checks.extend(outages);
         }

@@ -3,7 +3,7 @@
 use super::doubts::Control;
 use crate::{
     checker::{CheckResult, Results, Verdict, Violation, Witness},
-    verdict::{Accusation, Evidence},
+    verdict::{Accusation, Evidence, Gap, GapKind, Weight},
 };
 
 /// The part of a test that its control run lacks.
@@ -64,6 +64,14 @@ pub(super) fn adopt(control: &Control, without: Without, evidence: &mut Evidence
             result.summary.clone_from(&violation.summary);
         }
         result.violations.push(violation);
+    }
+    if !failures.is_empty() {
+        let sentence = format!(
+            "the charts and the history show the first run; for the one {}, give its folder `{folder}` to \
+             `whitewater report` or `whitewater explain`",
+            without.words()
+        );
+        evidence.gaps.push(Gap::new(GapKind::Operations, Weight::Warning, sentence));
     }
     !failures.is_empty()
 }

@@ -9,6 +9,7 @@ mod example;
 pub(super) mod final_reads;
 mod health;
 pub(super) mod laggards;
+mod last_checks;
 mod late_items;
 pub(super) mod measure;
 mod pacing;
@@ -30,10 +31,7 @@ use crate::{
     lock,
     runner::{
         Clients, Phase, RunError,
-        check::{
-            facts::{ChecksEnd, Progress},
-            integrity, logs,
-        },
+        check::{facts::Progress, integrity},
         workload::{
             actors::{Core, Ending, Resumption},
             clients::told,
@@ -90,6 +88,7 @@ impl TestRun<'_> {
         recovery.audit().await?;
         Box::pin(recovery.measure_requests(generator)).await?;
         recovery.check_last().await?;
+        recovery.confirm_checks().await?;
         recovery.watch_supervised().await;
         Box::pin(recovery.measure_health()).await?;
         recovery.conclude();
@@ -232,8 +231,8 @@ impl Recovery<'_> {
     async fn check_finally(&mut self, generator: &mut dyn Generator, next_process: ProcessId) -> Result<(), RunError> {
         let answers = self.served.as_ref().err().is_none_or(|error| error.outcome == Some(Outcome::Ok));
         let has_recovered = self.failures.is_empty();
-        let ending =
-            Ending { clients: self.clients, generator, next_process, core: &self.core, has_recovered, answers };
+        let (clients, core, calm) = (self.clients, &self.core, &self.calm_of_workload());
+        let ending = Ending { clients, generator, next_process, core, calm, has_recovered, answers };
         let unfinished = self.run.actors.finish(ending).await?;
         self.failures.extend(unfinished.failures);
         self.progress.retries.extend(unfinished.retries);
@@ -308,8 +307,7 @@ impl Recovery<'_> {
         if run.is_interrupted() {
             return Ok(Vec::new());
         }
-        let (asked, end) = (&run.test.abilities_to_repeat, self.progress.workload_end.unwrap_or_default());
-        let calm = &mut self.calm(end, Duration::from_millis(run.test.recovery_ms));
+        let (asked, calm) = (&run.test.abilities_to_repeat, &mut self.calm_of_workload());
         if asked.is_empty() && faults.iter().any(|fault| fault.healed.is_some()) {
             calm.checks = self.checks.as_nanos() as u64;
         }
@@ -321,8 +319,7 @@ impl Recovery<'_> {
         let load = run.actors.resume(Resumption { clients: self.clients, calm, kept, generator })?;
         let has_further_load = !asked.is_empty() || faults.iter().any(|fault| fault.started.is_some());
         if has_further_load && load.as_ref().is_some_and(|load| load.follows_checks()) {
-            let lines = logs::identities_so_far(&run.system.spec().log_rules, run.run, run.cluster.nodes());
-            self.progress.checks_end = Some(ChecksEnd { time: clock.now(), lines });
+            self.progress.checks_end = Some(self.checks_end());
         }
         let measured = async {
             let Some(load) = load.as_deref() else { return Ok(requests.await) };
@@ -339,23 +336,17 @@ impl Recovery<'_> {
         retries.map_err(|error| run.history_error(error))
     }
 
-    async fn check_last(&mut self) -> Result<(), RunError> {
-        let is_failing = |retry: &Retry| matches!(retry.outcome, RetryOutcome::Failed | RetryOutcome::Suspect);
-        let has_recovered = self.failures.is_empty() && !self.progress.retries.iter().any(is_failing);
-        if self.run.test.postpones_last_checks && has_recovered && !self.run.is_interrupted() {
-            let unfinished = self.run.actors.check_last(self.clients, &self.core).await?;
-            self.failures = unfinished.failures;
-            self.progress.retries.extend(unfinished.retries);
-        }
-        Ok(())
-    }
-
     /// The time from `idle` until now does not count as time for recovery.
     fn calm(&self, idle: u64, recovery: Duration) -> Calm {
         let end = self.progress.workload_end.unwrap_or_default();
         // A control run takes the place of one whose last fault is healed at the end.
         let middle = if self.run.test.abilities_to_repeat.is_empty() { end / 2 } else { end };
-        Calm::new(&self.progress.faults, middle, idle..self.clients.clock.now(), recovery.as_nanos() as u64)
+        let pause = idle..self.clients.clock.now();
+        Calm::new(self.run.test, &self.progress.faults, middle, pause, recovery.as_nanos() as u64)
+    }
+
+    fn calm_of_workload(&self) -> Calm {
+        self.calm(self.progress.workload_end.unwrap_or_default(), Duration::from_millis(self.run.test.recovery_ms))
     }
 
     async fn watch_supervised(&mut self) {

@@ -15,7 +15,7 @@ use crate::{
         watch::Watchers,
     },
     store::RunDir,
-    test::Test,
+    test::{Ability, Test},
     verdict::{End, Gap, Judged, RecoveryFailure, Retry, Trouble},
 };
 use std::{collections::BTreeMap, convert::Infallible, future::pending, io, sync::Arc, time::Duration};
@@ -72,7 +72,8 @@ pub(crate) trait ActorKind: Sync {
     fn gaps(&self, record: &Record, ends: &CommandEnds, remarks: Vec<Remark>) -> Vec<Gap>;
 }
 
-/// The actors of one run. The runner calls `prepare`, `begin`, `work`, `finish`, `resume` and `check_last` in this order.
+/// The actors of one run. The runner calls `prepare`, `begin`, `work`, `finish`, `resume`, `check_last` and `confirm`
+/// in this order.
 pub(crate) trait Actors: Send + Sync {
     /// Serves the actors' requests to the runner, for as long as it is polled.
     fn serve(&self) -> BoxFuture<'_, Infallible> {
@@ -101,6 +102,11 @@ pub(crate) trait Actors: Send + Sync {
     /// Performs the checks that `finish` has postponed.
     fn check_last<'a>(&'a self, _clients: &'a Clients, _core: &'a Core) -> BoxFuture<'a, Result<Unfinished, RunError>> {
         Box::pin(async { Ok(Unfinished::default()) })
+    }
+
+    /// Starts a last check again after new work, and returns its outcome. Returns `None` if that shows nothing.
+    fn confirm<'a>(&'a self, _check: &'a Ability) -> BoxFuture<'a, Result<Option<Retry>, RunError>> {
+        Box::pin(async { Ok(None) })
     }
 
     /// Returns the gaps that the history does not show.
@@ -152,6 +158,7 @@ pub(crate) struct Ending<'a> {
     pub generator: &'a mut dyn Generator,
     pub next_process: ProcessId,
     pub core: &'a Core,
+    pub calm: &'a Calm,
     /// Whether the core has served again, and each of its nodes is ready.
     pub has_recovered: bool,
     /// Whether the core answers, even if it drops writes.

@@ -1,13 +1,18 @@
 //! The times of a run at which no fault was in force, and how long the system has then had to recover.
 
-use crate::history::Fault;
-use std::ops::Range;
+use crate::{history::Fault, test::Test};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::Range,
+};
 
 /// All times are in ns since the start of the workload.
 #[derive(Clone, Debug)]
 pub(crate) struct Calm {
     /// A fault that was not healed ends at `u64::MAX`.
     faults: Vec<Range<u64>>,
+    /// The time from which on each nemesis has ended one fault for each set of roles that it has hit.
+    pub last_new_heal: u64,
     /// The time of the final checks. It does not count, because many programs notice a broken connection only when they use it.
     pub pause: Range<u64>,
     /// The part of that pause which a run without the user's checks would not have.
@@ -17,18 +22,19 @@ pub(crate) struct Calm {
 
 impl Calm {
     /// In a run without faults, the tries from `middle` on are compared with the earlier ones.
-    pub fn new(faults: &[Fault], middle: u64, pause: Range<u64>, recovery: u64) -> Calm {
+    pub fn new(test: &Test, faults: &[Fault], middle: u64, pause: Range<u64>, recovery: u64) -> Calm {
+        let last_new_heal = last_new_heal(test, faults);
         let periods = faults.iter().filter_map(|fault| Some(fault.started?..fault.healed.unwrap_or(u64::MAX)));
         let mut faults = Vec::from_iter(periods);
         if faults.is_empty() {
             faults.push(middle..middle);
         }
-        Calm::of_periods(faults, pause, recovery)
+        Calm { last_new_heal, ..Calm::of_periods(faults, pause, recovery) }
     }
 
     pub(super) fn of_periods(faults: Vec<Range<u64>>, pause: Range<u64>, recovery: u64) -> Calm {
         assert!(!faults.is_empty(), "something has to divide the earlier tries from the later ones");
-        Calm { faults, pause, checks: 0, recovery }
+        Calm { faults, last_new_heal: 0, pause, checks: 0, recovery }
     }
 
     pub fn first_fault(&self) -> u64 {
@@ -51,4 +57,15 @@ impl Calm {
         let paused = to.min(self.pause.end).saturating_sub(from.max(self.pause.start));
         to.saturating_sub(from) - paused
     }
+}
+
+fn last_new_heal(test: &Test, faults: &[Fault]) -> u64 {
+    let mut first_heals = BTreeMap::new();
+    for fault in faults.iter().filter(|fault| fault.started.is_some()) {
+        let Some(healed) = fault.healed else { continue };
+        let roles = BTreeSet::from_iter(fault.nodes.iter().map(|node| test.role_name(node)));
+        let first = first_heals.entry((&fault.nemesis, roles)).or_insert(healed);
+        *first = healed.min(*first);
+    }
+    first_heals.into_values().max().unwrap_or_default()
 }

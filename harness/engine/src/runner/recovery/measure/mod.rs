@@ -138,9 +138,9 @@ impl Measure<'_> {
     fn unless_checks_explain(&self, retry: Retry) -> Retry {
         let follows_checks = self.load.follows_checks() && retry.time >= Some(self.calm.pause.end);
         if retry.outcome == RetryOutcome::Failed && follows_checks {
-            return Retry { outcome: RetryOutcome::Suspect, ..retry };
+            return Retry { outcome: RetryOutcome::Suspect, follows_checks, ..retry };
         }
-        retry
+        Retry { follows_checks, ..retry }
     }
 }
 

@@ -83,7 +83,6 @@ pub(super) fn judge(all: &[Series], calm: &Calm, now: u64, is_sampled: impl Fn(&
         {
             standing.retry = retry(series, outcome, None);
         }
-        standing.retry.was_failing = calm.checks > 0 && judge.was_failing_before_checks();
         standings.push(standing);
     }
     standings
@@ -183,30 +182,22 @@ impl<'a> Judge<'a> {
         let would_be_late = waited <= *recovery && waited + checks > *recovery;
         if has_passed_earlier {
             None
-        } else if would_be_late || self.was_failing_before_checks() {
+        } else if would_be_late || self.series.was_failing_before_checks(self.calm) {
             Some(RetryOutcome::Unobserved)
         } else if tries[0].begun < pause.end {
             None
-        } else if self.has_met_no_healed_fault() {
+        } else if self.has_missed_kind_of_fault() {
             Some(RetryOutcome::OnlyAfterChecks)
         } else {
             Some(RetryOutcome::FollowedChecks)
         }
     }
 
-    /// Returns whether a command has run after no fault at all before the checks. Other series lack their earlier tries.
-    fn has_met_no_healed_fault(&self) -> bool {
-        let mut earlier = self.series.tries.iter().filter(|attempt| attempt.begun < self.calm.pause.end);
-        matches!(self.series.ability, Ability::Command { .. })
-            && earlier.all(|attempt| self.calm.heal_before(attempt.begun, attempt.ended).is_none())
-    }
-
-    /// Returns whether a try has failed between the last fault and the checks, or between two faults without a later success.
-    fn was_failing_before_checks(&self) -> bool {
-        let earlier = self.series.tries.iter().filter(|attempt| attempt.begun < self.calm.pause.end).rev();
-        earlier
-            .take_while(|attempt| attempt.begun >= self.calm.last_heal() || attempt.answer != Answer::Success)
-            .any(|attempt| attempt.failure().is_some() && self.calm.heal_before(attempt.begun, attempt.ended).is_some())
+    /// Returns whether a command has not run between some kind of fault and the checks. Other series lack their earlier tries.
+    fn has_missed_kind_of_fault(&self) -> bool {
+        let earlier = self.series.tries.iter().filter(|attempt| attempt.begun < self.calm.pause.end);
+        let mut heals = earlier.filter_map(|attempt| self.calm.heal_before(attempt.begun, attempt.ended));
+        matches!(self.series.ability, Ability::Command { .. }) && heals.all(|heal| heal < self.calm.last_new_heal)
     }
 
     /// Conflicts do not keep the load running, but the verdict names them if they have become more frequent.

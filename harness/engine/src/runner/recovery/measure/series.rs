@@ -86,6 +86,14 @@ impl Series {
         self.tries.iter().rfind(|attempt| attempt.failure().is_some())
     }
 
+    /// Returns whether a try has failed between the last fault and the checks, or between two faults without a later success.
+    pub fn was_failing_before_checks(&self, calm: &Calm) -> bool {
+        let earlier = self.tries.iter().filter(|attempt| attempt.begun < calm.pause.end).rev();
+        earlier
+            .take_while(|attempt| attempt.begun >= calm.last_heal() || attempt.answer != Answer::Success)
+            .any(|attempt| attempt.failure().is_some() && calm.heal_before(attempt.begun, attempt.ended).is_some())
+    }
+
     pub fn has_ended_with_failure(&self) -> bool {
         self.tries.last().is_some_and(|last| last.failure().is_some())
     }

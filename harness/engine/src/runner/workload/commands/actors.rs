@@ -17,8 +17,8 @@ use crate::{
             ActorKind, Actors, CommandEnds, Core, Ending, NewClient, Resumption, Setting, Unfinished, Work,
         },
     },
-    test::{CommandKind, Commands, Test},
-    verdict::{Gap, Harm, Judged, RetryOutcome, Topic, Trouble},
+    test::{Ability, CommandKind, Commands, Test},
+    verdict::{Gap, Harm, Judged, Retry, RetryOutcome, Topic, Trouble},
 };
 use std::{collections::BTreeSet, convert::Infallible, io, mem, sync::atomic::Ordering::Relaxed, time::Duration};
 
@@ -93,17 +93,19 @@ impl Actors for CommandRunner<'_> {
     }
 
     fn finish<'a>(&'a self, ending: Ending<'a>) -> BoxFuture<'a, Result<Unfinished, RunError>> {
-        let Ending { clients, next_process, core, has_recovered, .. } = ending;
+        let Ending { clients, next_process, core, calm, has_recovered, .. } = ending;
         Box::pin(async move {
             if !has_recovered || *self.interrupt.borrow() {
                 return Ok(Unfinished::default());
             }
+            self.are_checks_postponed.store(self.has_to_go_first(clients.clock, calm), Relaxed);
             let (mut process, last, begun) = (next_process, self.last_commands(), self.cluster.now());
             self.run_each(&last, clients, &mut process, &core.names).await.map_err(|error| self.run_error(error))?;
             let Unfinished { failures, retries, .. } = self.shortfalls_of_checks();
             let has_recovered = failures.is_empty() && retries.iter().all(|it| it.outcome != RetryOutcome::Failed);
             let checks = if self.has_last_checks() { self.cluster.now() - begun } else { Duration::ZERO };
-            let gaps = Vec::from_iter(self.await_children().await);
+            let is_postponed = self.are_checks_postponed.load(Relaxed);
+            let gaps = if is_postponed { Vec::new() } else { Vec::from_iter(self.await_children().await) };
             if let Some(walk) = self.cluster.test().walk.as_ref().filter(|_| has_recovered) {
                 self.walk(walk, clients, &mut process).await.map_err(|error| self.run_error(error))?;
             }
@@ -114,14 +116,18 @@ impl Actors for CommandRunner<'_> {
     fn check_last<'a>(&'a self, clients: &'a Clients, core: &'a Core) -> BoxFuture<'a, Result<Unfinished, RunError>> {
         Box::pin(async move {
             let checks = self.last_checks();
-            if checks.is_empty() || lock(&self.state).has_failed {
+            if !self.are_checks_postponed.swap(false, Relaxed) || checks.is_empty() {
                 return Ok(Unfinished::default());
             }
             self.is_resumed.store(false, Relaxed);
             let process = &mut unused_process(clients);
             self.run_each(&checks, clients, process, &core.names).await.map_err(|error| self.run_error(error))?;
-            Ok(self.shortfalls_of_checks())
+            Ok(Unfinished { gaps: Vec::from_iter(self.await_children().await), ..self.shortfalls_of_checks() })
         })
+    }
+
+    fn confirm<'a>(&'a self, check: &'a Ability) -> BoxFuture<'a, Result<Option<Retry>, RunError>> {
+        Box::pin(async { self.confirm_check(check).await.map_err(|error| self.run_error(error)) })
     }
 
     fn troubles(&self) -> Vec<Trouble> {
@@ -136,7 +142,7 @@ impl Actors for CommandRunner<'_> {
         let has_others = all.len() > 1 && layouts.template(&self.commands.folder).next().is_some();
         let of_templates = has_others.then(|| Topic::OneTemplate { templates: Vec::from_iter(all) });
         state
-            .missing_tools
+            .omissions
             .iter()
             .chain(&of_templates)
             .map(remark)

@@ -142,7 +142,7 @@ impl<'a> Started<'a> {
             Completion { outcome: Outcome::Ok, value: serde_json::Value::Null, error: None, found: None };
         if let Some(tool) = self.launch.skipped_tool(output) {
             lock(&self.runner.state)
-                .missing_tools
+                .omissions
                 .insert(Topic::MissingTool { command: self.name.clone(), tool: tool.to_owned() });
         }
         // An abort adds nothing to a failure of the command itself.

@@ -7,7 +7,7 @@ use crate::{
     history::ProcessId,
     lock,
     runner::{
-        Clients,
+        Clients, Clock,
         recovery::measure::{Calm, Load, Series},
         workload::actors::Work,
     },
@@ -35,6 +35,28 @@ pub(super) fn unused_process(clients: &Clients) -> ProcessId {
     (last + 1).next_multiple_of(clients.concurrency)
 }
 
+impl CommandRunner<'_> {
+    /// A walk replaces the data, and after a violation the user needs the data as it is.
+    pub(super) fn may_go_on(&self) -> bool {
+        self.cluster.test().walk.is_none()
+            && !self.cluster.activity.are_commands_stopped.load(Relaxed)
+            && !lock(&self.state).has_failed
+    }
+
+    /// Returns whether the load has to go on before the last checks. These might repair the system for a driver that is failing,
+    /// or remove its data, and then the run could not show whether it recovers.
+    pub(super) fn has_to_go_first(&self, clock: Clock, calm: &Calm) -> bool {
+        if self.cluster.test().postpones_last_checks {
+            return true;
+        }
+        let all = lock(&self.state).tries.series(clock, calm);
+        self.has_last_checks()
+            && self.has_had_faults()
+            && self.may_go_on()
+            && all.iter().any(|series| series.was_failing_before_checks(calm))
+    }
+}
+
 impl Load for CommandLoad<'_> {
     fn series(&self) -> Vec<Series> {
         let runner = self.runner;
@@ -47,11 +69,7 @@ impl Load for CommandLoad<'_> {
     }
 
     fn may_run(&self) -> bool {
-        let cluster = self.runner.cluster;
-        // A walk has replaced the data, and after a violation the user needs the data as it is.
-        cluster.test().walk.is_none()
-            && !cluster.activity.are_commands_stopped.load(Relaxed)
-            && !lock(&self.runner.state).has_failed
+        self.runner.may_go_on()
     }
 
     fn follows_checks(&self) -> bool {

@@ -3,6 +3,7 @@
 
 mod actors;
 mod checks;
+mod confirmation;
 mod console;
 mod ending;
 mod errors;
@@ -82,6 +83,8 @@ struct CommandRunner<'a> {
     places: BTreeMap<String, Place>,
     /// Whether the drivers have begun again after the final checks.
     is_resumed: AtomicBool,
+    /// Whether the last checks are still to come, because the load goes first.
+    are_checks_postponed: AtomicBool,
     /// Tells the measure of recovery of each command that has ended since then.
     has_ended: Notify,
     state: Mutex<State>,
@@ -109,8 +112,8 @@ struct State {
     has_unfinished: bool,
     /// A sentence for each command that has failed after a call that only the served disk refuses.
     refusals: BTreeSet<String>,
-    /// A sentence for each tool that a script has not found.
-    missing_tools: BTreeSet<Topic>,
+    /// The tools that a script has not found, and other parts of the commands' work that were left out.
+    omissions: BTreeSet<Topic>,
     /// The process groups of commands that have left processes behind.
     left_behind: Vec<process::Group>,
 }
@@ -133,6 +136,7 @@ impl<'a> CommandRunner<'a> {
             notes,
             places,
             is_resumed: AtomicBool::new(false),
+            are_checks_postponed: AtomicBool::new(false),
             has_ended: Notify::new(),
             state: Mutex::default(),
         })

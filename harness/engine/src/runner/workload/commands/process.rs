@@ -18,7 +18,7 @@ use crate::{
     seed,
     test::CommandKind,
     threads,
-    verdict::{EndFacts, Manner},
+    verdict::{EndFacts, Manner, Topic},
     view,
 };
 use nix::{
@@ -28,7 +28,10 @@ use nix::{
 use std::{
     fs::{self, File},
     io::{self, Read, Seek, SeekFrom, Write},
-    os::unix::process::{CommandExt, ExitStatusExt},
+    os::unix::{
+        fs::PermissionsExt,
+        process::{CommandExt, ExitStatusExt},
+    },
     path::PathBuf,
     process::{Child, ExitStatus, Stdio},
     sync::Arc,
@@ -134,6 +137,8 @@ impl CommandRunner<'_> {
         let assertions = if self.follows_checks() {
             let folder = output.with_extension(AFTER_CHECKS);
             fs::create_dir_all(&folder)?;
+            // The command may change to another user.
+            fs::set_permissions(&folder, fs::Permissions::from_mode(0o777))?;
             command.env("ANTITHESIS_OUTPUT_DIR", &folder).env("ANTITHESIS_SDK_LOCAL_OUTPUT", folder.join("sdk.jsonl"));
             None
         } else {
@@ -251,7 +256,17 @@ impl Started<'_> {
         let folder = self.output.with_extension(AFTER_CHECKS);
         let violation = violation_in(&folder, &Source { node: None, name: self.name.clone() });
         let _still_in_use = fs::remove_dir_all(folder);
-        violation.map(|assertion| format!("{assertion} violated"))
+        if self.group.exists() {
+            lock(&self.runner.state).omissions.insert(Topic::LeftoverProcess);
+        }
+        match violation {
+            Ok(violation) => violation.map(|assertion| format!("{assertion} violated")),
+            Err(error) => {
+                let mut assertions = self.runner.cluster.assertions()?.so_far();
+                assertions.doubt(format!("those of {} were not read: {error}", self.name));
+                None
+            }
+        }
     }
 
     /// Reads the output, and removes its file.

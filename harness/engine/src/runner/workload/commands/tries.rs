@@ -158,6 +158,6 @@ impl CommandRunner<'_> {
     }
 
     pub(super) fn has_last_checks(&self) -> bool {
-        !self.cluster.test().postpones_last_checks && !self.commands.of(&[Finally, Eventually]).is_empty()
+        !self.are_checks_postponed.load(Relaxed) && !self.commands.of(&[Finally, Eventually]).is_empty()
     }
 }
