@@ -1,17 +1,14 @@
 //! The times of a run at which no fault was in force, and how long the system has then had to recover.
 
 use crate::{history::Fault, test::Test};
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    ops::Range,
-};
+use std::{collections::BTreeMap, ops::Range};
 
 /// All times are in ns since the start of the workload.
 #[derive(Clone, Debug)]
 pub(crate) struct Calm {
     /// A fault that was not healed ends at `u64::MAX`.
     faults: Vec<Range<u64>>,
-    /// The time from which on each nemesis has ended one fault for each set of roles that it has hit.
+    /// The time from which on each nemesis has ended one fault at each role that it has hit.
     pub last_new_heal: u64,
     /// The time of the final checks. It does not count, because many programs notice a broken connection only when they use it.
     pub pause: Range<u64>,
@@ -63,9 +60,11 @@ fn last_new_heal(test: &Test, faults: &[Fault]) -> u64 {
     let mut first_heals = BTreeMap::new();
     for fault in faults.iter().filter(|fault| fault.started.is_some()) {
         let Some(healed) = fault.healed else { continue };
-        let roles = BTreeSet::from_iter(fault.nodes.iter().map(|node| test.role_name(node)));
-        let first = first_heals.entry((&fault.nemesis, roles)).or_insert(healed);
-        *first = healed.min(*first);
+        // A fault that names no node still counts for its nemesis.
+        for role in fault.nodes.iter().map(|node| Some(test.role_name(node))).chain([None]) {
+            let first = first_heals.entry((&fault.nemesis, role)).or_insert(healed);
+            *first = healed.min(*first);
+        }
     }
     first_heals.into_values().max().unwrap_or_default()
 }
