@@ -301,7 +301,7 @@ fn each_kind_of_fault_gets_load_before_the_last_checks() {
         system.faults(&[&early, late]).simulate(&format!("{OPTIONS} {options}"), code)
     };
     let said = run("kill", 0);
-    assert!(said.contains("saw no later work") && !said.contains("runs again"), "{said}");
+    assert!(said.contains("must not repair the system") && !said.contains("runs again"), "{said}");
     assert!(run("pause", 1).contains("in a second run with later checks"));
 }
 
@@ -320,7 +320,7 @@ fn a_check_sees_new_work_after_the_only_fault_and_after_its_own_failure() {
     };
     assert!(simulate(queue(999, ""), 0, 3).contains("eventually_a did not work again"));
     let said = simulate(queue(3, ""), 0, 0);
-    assert!(!said.contains("no later work"), "{said}");
+    assert!(!said.contains("must not repair"), "{said}");
     for seed in [0, 1] {
         assert!(simulate(queue(999, "rm /tmp/job;"), seed, 3).contains("eventually_a did not work again"));
         assert!(!simulate(queue(3, "rm /tmp/job;"), seed, 0).contains("started again"));
@@ -339,8 +339,40 @@ node = { command = ['sh', '-c', 'mkdir /tmp/{name} || : >/tmp/again; exec sleep 
         (machine(description, &[("serial_driver_a", ""), ("eventually_a", &check)]), "--rate 10")
     };
     assert!(!simulate(service(":"), 1, 0).contains("started again"));
-    assert!(simulate(service("echo no table; exit 1"), 1, 0).contains("passed only when it was started again"));
+    assert!(simulate(service("echo no table; exit 1"), 1, 0).contains("cannot run twice"));
     assert!(simulate(service("echo busy; exit 1"), 1, 0).contains("no better without faults"));
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_check_that_has_failed_or_waited_has_to_keep_passing() {
+    let service = |check: &str| {
+        let description = "commands.expected = ['busy']
+node = { command = ['sh', '-c', 'mkdir /tmp/{name} || : >/tmp/again; exec sleep 999'], ready = ['true'] }";
+        let check = format!("[ -e /tmp/again ] || exit 0; echo >>/tmp/starts; starts=$(wc -l </tmp/starts); {check}");
+        (machine(description, &[("serial_driver_a", ""), ("eventually_a", &check)]), "--rate 2")
+    };
+    let busy = "|| { echo busy; exit 1; }";
+    assert!(simulate(service(&format!("[ $((starts % 4)) -gt 1 ] {busy}")), 1, 3).contains("did not work again"));
+    // Each of eight connections fails once.
+    simulate(service(&format!("[ $((starts % 2)) = 0 ] || [ $starts -gt 16 ] {busy}")), 1, 0);
+    let said = simulate(service("[ $starts = 1 ] || { echo a loss; exit 1; }; sleep 6"), 1, 2);
+    assert!(said.contains("a loss") && said.contains("took longer than the recovery time"), "{said}");
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn without_faults_a_check_may_ask_for_the_time_for_recovery() {
+    let queue = |work: &str, cleanup: &str, code| {
+        let description = "commands.expected = ['busy']\nnode = { command = ['sh', 'worker.sh'], ready = ['true'] }";
+        let check = format!("[ ! -e /tmp/job ] || {{ {cleanup} echo busy; exit 1; }}");
+        let system = machine(description, &[("serial_driver_a", ": >/tmp/job"), ("eventually_a", &check)]);
+        let system = system.file("worker.sh", &format!("while sleep 2.5; do {work}; done"));
+        system.simulate("--nemesis none --time-limit 1s --recovery 4s --nodes 1 --rate 5", code)
+    };
+    queue("rm -f /tmp/job", "", 0);
+    queue(":", "", 1);
+    queue(":", "rm /tmp/job;", 3);
 }
 
 #[test]

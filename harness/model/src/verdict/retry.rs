@@ -79,6 +79,8 @@ pub enum RetryOutcome {
     /// A last check has had an expected error, and was started again. Its first try may have cleaned up, and
     /// no later start after new work has ruled that out.
     Repeated,
+    /// A last check has passed, but has taken longer than the time for recovery. `error` has that time.
+    Waited,
     /// A fault was not undone, so nothing is demanded.
     NotHealed,
     /// The workload has not come to it again, or too seldom.
@@ -169,6 +171,12 @@ impl Retry {
                     "{ability} passed only when it was started again ({error}); \
                      that proves nothing if it cleans up when it fails"
                 ));
+            }
+            RetryOutcome::Waited => {
+                let topic = Topic::SlowCheck { command: ability.key() };
+                let advice =
+                    "; if it waits for your system, let it give up with an expected error, so that --recovery applies";
+                return Some(Gap::skipped(topic, &format!(", {error}{advice}")));
             }
             RetryOutcome::Undecided => (Weight::Remark, "its tries are too few to rule out chance"),
             RetryOutcome::Contended => (Weight::Remark, "its failures may be conflicts between clients; lower --rate"),

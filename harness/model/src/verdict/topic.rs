@@ -30,6 +30,8 @@ pub enum Topic {
     NotWorkingAgain { key: String },
     FailedAfterChecks { ability: Ability },
     StaysSlow { key: String },
+    SlowCheck { command: String },
+    UnrepeatableCheck { command: String },
     UsualError,
     RecoveryAfterChecks,
     ChecksAfterOutage,
@@ -108,12 +110,15 @@ impl fmt::Display for Topic {
             Topic::NotWorkingAgain { key } => &format!("`{key}` was not seen to work again after the faults"),
             Topic::FailedAfterChecks { ability } => &format!("{ability} failed unexpectedly after the final checks"),
             Topic::StaysSlow { key } => &format!("`{key}` stayed much slower than before the faults"),
+            Topic::SlowCheck { command } => &format!("{command} took longer than the recovery time"),
+            Topic::UnrepeatableCheck { command } => {
+                &format!("{command} did not check new work, because it cannot run twice, even without faults")
+            }
             Topic::UsualError => {
                 "the system got more than the time for recovery, because it gave only an error that is usual for it"
             }
             Topic::RecoveryAfterChecks => {
-                "no load came between the last fault and the last checks, so these saw no later work; \
-                 they must not repair the system or remove data"
+                "no load came between the last fault and the last checks, so they must not repair the system"
             }
             Topic::ChecksAfterOutage => {
                 "the remaining checks of recovery were left out after a failure, so another one may be unseen"

@@ -32,6 +32,10 @@ pub(super) struct Control {
     pub evidence: Evidence,
 }
 
+fn is_last_check(ability: &Ability) -> bool {
+    CommandKind::is(&ability.key(), LAST_CHECKS)
+}
+
 /// Returns whether scripts check the system before the drivers go on.
 fn has_early_checks(test: &RunSpec) -> bool {
     !test.postpones_last_checks && test.commands.as_ref().is_some_and(|commands| !commands.of(LAST_CHECKS).is_empty())
@@ -43,6 +47,7 @@ pub(super) fn needs_postponed_checks(test: &RunSpec, evidence: &Evidence) -> boo
         RetryOutcome::Unobserved => true,
         // The other trials of a search have load after their faults.
         RetryOutcome::OnlyAfterChecks => !test.confirms_outages,
+        RetryOutcome::NotRepeatable if is_last_check(&retry.ability) => false,
         RetryOutcome::NotRepeatable => has_early_checks(test) && matches!(retry.ability, Ability::Command { .. }),
         _ => false,
     };
@@ -96,7 +101,7 @@ impl Doubts {
                 node: None,
             }));
             let abilities = evidence.retries.iter().map(|retry| &retry.ability);
-            doubts.suspects.extend(abilities.filter(|it| CommandKind::is(&it.key(), LAST_CHECKS)).cloned());
+            doubts.suspects.extend(abilities.filter(|it| is_last_check(it)).cloned());
         }
         for retry in evidence.retries.iter().filter(|retry| !matches!(retry.ability, Ability::Request { .. })) {
             if retry.outcome == RetryOutcome::Suspect && can_worsen {
@@ -151,6 +156,15 @@ impl Doubts {
             control.evidence.ends.iter().any(is_alike)
         };
         evidence.gaps.retain(|gap| !failed_after_checks(gap).is_some_and(fails_in_control));
+        let cannot_run_twice = |check: &&Ability| {
+            let has_failed = |retry: &Retry| retry.ability == **check && retry.outcome != RetryOutcome::Worked;
+            is_last_check(check) && control.evidence.retries.iter().any(has_failed)
+        };
+        for gap in &mut evidence.gaps {
+            if let Some(check) = failed_after_checks(gap).filter(cannot_run_twice) {
+                *gap = Gap::skipped(Topic::UnrepeatableCheck { command: check.key() }, "");
+            }
+        }
         let known = evidence.accusations.len();
         evidence.decide_suspects(&self.suspects, &control.evidence.retries);
         // An outage may need both a fault and the checks.

@@ -6,9 +6,9 @@ use crate::{
         RunError,
         check::{facts::ChecksEnd, logs},
     },
-    test::CommandKind::{self, Eventually, Finally},
     verdict::{Retry, RetryOutcome},
 };
+use std::mem;
 
 impl Recovery<'_> {
     /// Runs the checks that have let the load go first.
@@ -22,29 +22,41 @@ impl Recovery<'_> {
         self.failures.extend(unfinished.failures);
         self.progress.retries.extend(unfinished.retries);
         self.progress.gaps.extend(unfinished.gaps);
+        self.passed_checks.extend(unfinished.passed);
         Ok(())
     }
 
-    /// A check that was started again may have removed the very work on which it had failed. So it gets new work to check.
+    /// Gives new work to the checks that may have seen none of the recovered system. One that was started again may even have
+    /// removed the work on which it had failed.
     pub(super) async fn confirm_checks(&mut self) -> Result<(), RunError> {
-        let repeated = self.progress.retries.iter().filter(|retry| retry.outcome == RetryOutcome::Repeated);
-        let asked = self.run.test.abilities_to_repeat.iter();
-        let asked = asked.filter(|ability| CommandKind::is(&ability.key(), &[Finally, Eventually]));
-        let checks = Vec::from_iter(repeated.map(|retry| &retry.ability).chain(asked).cloned());
-        let is_control = !self.run.test.abilities_to_repeat.is_empty();
-        if checks.is_empty() || !(is_control || self.has_recovered()) || !self.run.are_undone(&self.progress.faults) {
+        let (asked, faults) = (&self.run.test.abilities_to_repeat, &self.progress.faults);
+        if (asked.is_empty() && !self.has_recovered()) || !self.run.are_undone(faults) {
             return Ok(());
         }
-        if self.progress.checks_end.is_none() {
-            self.progress.checks_end = Some(self.checks_end());
-        }
-        for check in checks {
-            // Without faults, no error is expected.
-            let failed = is_control.then(|| Retry::new(check.clone(), RetryOutcome::NotRepeatable, "it failed"));
-            if let Some(outcome) = self.run.actors.confirm(&check).await?.or(failed) {
-                self.progress.retries.retain(|retry| retry.ability != check);
-                self.progress.retries.push(outcome);
+        let has_had_faults = faults.iter().any(|fault| fault.started.is_some());
+        // The other trials of a search have load after their faults.
+        let has_missed_load = !self.run.test.confirms_outages
+            && self.progress.retries.iter().any(|retry| retry.outcome == RetryOutcome::FollowedChecks);
+        for check in mem::take(&mut self.passed_checks) {
+            let has = |outcome| self.progress.retries.iter().any(|it| it.ability == check && it.outcome == outcome);
+            let (was_repeated, is_asked) = (has(RetryOutcome::Repeated), asked.contains(&check));
+            if !(was_repeated || is_asked || has_missed_load || has(RetryOutcome::Waited)) {
+                continue;
             }
+            if self.progress.checks_end.is_none() {
+                self.progress.checks_end = Some(self.checks_end());
+            }
+            let mut retry = match self.run.actors.confirm(&check, was_repeated).await? {
+                Some(retry) => retry,
+                None if is_asked => Retry::new(check.clone(), RetryOutcome::NotRepeatable, "it failed"),
+                None => continue,
+            };
+            // It has never passed on work that it had not seen before, and no control run could excuse that.
+            if retry.outcome == RetryOutcome::Suspect && was_repeated && !has_had_faults {
+                retry.outcome = RetryOutcome::Failed;
+            }
+            self.progress.retries.retain(|it| it.ability != check || it.outcome != RetryOutcome::Repeated);
+            self.progress.retries.push(retry);
         }
         Ok(())
     }

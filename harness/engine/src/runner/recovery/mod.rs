@@ -37,6 +37,7 @@ use crate::{
             clients::told,
         },
     },
+    test::Ability,
     verdict::{Gap, GapKind, RecoveryFailure, Retry, RetryOutcome, Shortfall, Topic, Weight},
 };
 use measure::{Calm, Measure};
@@ -65,8 +66,17 @@ impl TestRun<'_> {
         let core = self.core(core.unwrap_or_else(|| self.certain_members(progress)));
         let kept = mem::take(&mut *lock(&self.cluster.activity.kept_clients));
         let served = Ok(Duration::ZERO);
-        let mut recovery =
-            Recovery { run: self, clients, progress, core, kept, served, failures: Vec::new(), checks: Duration::ZERO };
+        let mut recovery = Recovery {
+            run: self,
+            clients,
+            progress,
+            core,
+            kept,
+            served,
+            failures: Vec::new(),
+            checks: Duration::ZERO,
+            passed_checks: Vec::new(),
+        };
 
         recovery.await_service().await;
         if !recovery.await_health().await {
@@ -176,6 +186,7 @@ struct Recovery<'a> {
     failures: Vec<RecoveryFailure>,
     /// The time that the user's last checks have taken.
     checks: Duration,
+    passed_checks: Vec<Ability>,
 }
 
 impl Recovery<'_> {
@@ -238,6 +249,7 @@ impl Recovery<'_> {
         self.progress.retries.extend(unfinished.retries);
         self.progress.gaps.extend(unfinished.gaps);
         self.checks += unfinished.checks;
+        self.passed_checks = unfinished.passed;
         Ok(())
     }
 

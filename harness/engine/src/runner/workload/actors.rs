@@ -104,8 +104,9 @@ pub(crate) trait Actors: Send + Sync {
         Box::pin(async { Ok(Unfinished::default()) })
     }
 
-    /// Starts a last check again after new work, and returns its outcome. Returns `None` if that shows nothing.
-    fn confirm<'a>(&'a self, _check: &'a Ability) -> BoxFuture<'a, Result<Option<Retry>, RunError>> {
+    /// Starts a last check again after new work, and returns its outcome, unless it cannot run or fails unexpectedly.
+    /// `has_failed` says that it had an expected error before it passed.
+    fn confirm<'a>(&'a self, _check: &'a Ability, _has_failed: bool) -> BoxFuture<'a, Result<Option<Retry>, RunError>> {
         Box::pin(async { Ok(None) })
     }
 
@@ -188,6 +189,8 @@ pub(crate) struct Unfinished {
     pub failures: Vec<RecoveryFailure>,
     /// The checks that the system has not served at their first start.
     pub retries: Vec<Retry>,
+    /// The checks that have passed, and could run again.
+    pub passed: Vec<Ability>,
     pub gaps: Vec<Gap>,
     /// The time that the user's checks have taken.
     pub checks: Duration,

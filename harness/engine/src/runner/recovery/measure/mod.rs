@@ -16,6 +16,7 @@ mod tests;
 pub(crate) mod watchers;
 
 pub(crate) use calm::Calm;
+pub(crate) use rule::POOL;
 pub(crate) use series::{Answer, Failure, Series, Try};
 
 use crate::{

@@ -18,7 +18,7 @@ use crate::{
 use std::time::Duration;
 
 /// The usual size of a pool of connections. So many tries meet each connection, and so many may fail to replace them all.
-const POOL: usize = 10;
+pub(crate) const POOL: usize = 10;
 /// The successes that the most frequent kind needs are this part of its tries in the workload, within limits.
 const QUOTA_PARTS: usize = 16;
 const QUOTA_MAX: usize = 50;

@@ -101,7 +101,7 @@ impl Actors for CommandRunner<'_> {
             self.are_checks_postponed.store(self.has_to_go_first(clients.clock, calm), Relaxed);
             let (mut process, last, begun) = (next_process, self.last_commands(), self.cluster.now());
             self.run_each(&last, clients, &mut process, &core.names).await.map_err(|error| self.run_error(error))?;
-            let Unfinished { failures, retries, .. } = self.shortfalls_of_checks();
+            let Unfinished { failures, retries, passed, .. } = self.shortfalls_of_checks();
             let has_recovered = failures.is_empty() && retries.iter().all(|it| it.outcome != RetryOutcome::Failed);
             let checks = if self.has_last_checks() { self.cluster.now() - begun } else { Duration::ZERO };
             let is_postponed = self.are_checks_postponed.load(Relaxed);
@@ -109,7 +109,7 @@ impl Actors for CommandRunner<'_> {
             if let Some(walk) = self.cluster.test().walk.as_ref().filter(|_| has_recovered) {
                 self.walk(walk, clients, &mut process).await.map_err(|error| self.run_error(error))?;
             }
-            Ok(Unfinished { failures, retries, gaps, checks })
+            Ok(Unfinished { failures, retries, passed, gaps, checks })
         })
     }
 
@@ -126,8 +126,8 @@ impl Actors for CommandRunner<'_> {
         })
     }
 
-    fn confirm<'a>(&'a self, check: &'a Ability) -> BoxFuture<'a, Result<Option<Retry>, RunError>> {
-        Box::pin(async { self.confirm_check(check).await.map_err(|error| self.run_error(error)) })
+    fn confirm<'a>(&'a self, check: &'a Ability, has_failed: bool) -> BoxFuture<'a, Result<Option<Retry>, RunError>> {
+        Box::pin(async move { self.confirm_check(check, has_failed).await.map_err(|error| self.run_error(error)) })
     }
 
     fn troubles(&self) -> Vec<Trouble> {
@@ -160,7 +160,8 @@ impl CommandRunner<'_> {
     fn shortfalls_of_checks(&self) -> Unfinished {
         let mut state = lock(&self.state);
         let retries = mem::take(&mut state.tries.unserved_checks);
-        Unfinished { failures: exits::hangs(&state.ends), retries, ..Unfinished::default() }
+        let passed = mem::take(&mut state.tries.passed_checks);
+        Unfinished { failures: exits::hangs(&state.ends), retries, passed, ..Unfinished::default() }
     }
 
     fn run_error(&self, error: io::Error) -> RunError {

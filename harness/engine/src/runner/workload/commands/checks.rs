@@ -1,13 +1,15 @@
 //! Runs the commands that check the system after the faults.
 //!
 //! Ready nodes need not serve yet. So a check that fails only with expected errors is repeated for the time for recovery. After
-//! that the system is late, but the check goes on for a while, because it may still find wrong data.
+//! that the system is late, but the check goes on for a while, because it may still find wrong data. Without faults, the system
+//! gets the same time to finish its work, and the next failure is a violation.
 
 use super::{CommandRunner, unless};
 use crate::{
     history::{EventType, ProcessId},
     lock,
     runner::Clients,
+    span::Span,
     system::Endings,
     test::CommandKind::{self, Anytime, Eventually, Finally},
     verdict::{Retry, RetryOutcome},
@@ -46,10 +48,11 @@ impl<'a> CommandRunner<'a> {
     /// Returns whether a command is a last check that may have begun before the system has recovered. Without a server,
     /// nothing recovers with time.
     pub(super) fn may_check_too_early(&self, name: &str) -> bool {
-        CommandKind::is(name, &[Finally, Eventually])
-            && self.has_had_faults()
-            && self.cluster.profile().has_server
-            && !lock(&self.state).is_walking
+        if !CommandKind::is(name, &[Finally, Eventually]) || !self.cluster.profile().has_server {
+            return false;
+        }
+        let state = lock(&self.state);
+        !state.is_walking && !state.tries.is_last_start
     }
 
     /// Runs commands one by one at the healed nodes. Returns false if one of them did not end in time.
@@ -87,8 +90,21 @@ impl<'a> CommandRunner<'a> {
         let (first_start, mut late, mut repeated) = (self.cluster.now(), None, None);
         while let Some(started) = self.start(name, node)? {
             let (ability, begun) = (started.ability(None), self.cluster.now());
+            let waited = begun - first_start;
+            lock(&self.state).tries.is_last_start = repeated.is_some() && waited >= recovery && !self.has_had_faults();
             let cut = Box::pin(unless(self.interrupt, self.timeout()));
             let event = self.perform(clients, *process, started, cut).await?;
+            lock(&self.state).tries.is_last_start = false;
+            if event.kind == EventType::Ok && self.may_check_too_early(name) {
+                let took = self.cluster.now() - begun;
+                let is_slow = took > recovery && late.is_none() && self.has_had_faults();
+                let seconds = Span(Duration::from_secs(took.as_secs()));
+                let slow = is_slow.then(|| Retry::new(ability.clone(), RetryOutcome::Waited, seconds.to_string()));
+                let tries = &mut lock(&self.state).tries;
+                tries.unserved_checks.extend(repeated.take().filter(|_| late.is_none()).into_iter().chain(slow));
+                tries.passed_checks.push(ability);
+                break;
+            }
             if event.kind != EventType::Info {
                 break;
             }
@@ -100,7 +116,6 @@ impl<'a> CommandRunner<'a> {
             if *self.interrupt.borrow() {
                 break;
             }
-            let waited = begun - first_start;
             repeated.get_or_insert_with(|| Retry::new(ability.clone(), RetryOutcome::Repeated, &error));
             if waited >= recovery && late.is_none() {
                 late = Some(Retry { time: Some(event.time), ..Retry::new(ability, RetryOutcome::Failed, error) });
@@ -110,7 +125,7 @@ impl<'a> CommandRunner<'a> {
             }
             self.cluster.sleep(if late.is_some() { recovery } else { recovery / PAUSE_PARTS }).await;
         }
-        lock(&self.state).tries.unserved_checks.extend(late.or(repeated));
+        lock(&self.state).tries.unserved_checks.extend(late);
         Ok(true)
     }
 }

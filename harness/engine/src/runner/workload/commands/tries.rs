@@ -31,11 +31,15 @@ pub(super) struct Tries {
     /// The commands that have not ended in the workload. The rule `endless` judges them.
     pub endless: BTreeSet<String>,
     /// The first error of each command that would be a violation, if the final checks could not have caused it.
-    unexpected: BTreeMap<Ability, String>,
+    pub unexpected: BTreeMap<Ability, String>,
     /// The expected error with which one of the last checks has just failed.
     pub error_of_check: Option<String>,
-    /// The last checks that have had such errors.
+    /// The last checks that have had such errors, or have been slow.
     pub unserved_checks: Vec<Retry>,
+    /// The last checks that a server has passed.
+    pub passed_checks: Vec<Ability>,
+    /// Whether the check that runs now will not be started again, so that none of its errors is expected.
+    pub is_last_start: bool,
 }
 
 impl Tries {
@@ -127,7 +131,8 @@ impl Started<'_> {
             _ => return,
         };
         let is_resumed = self.runner.is_resumed.load(Relaxed);
-        facts.is_late = facts.is_expected() && !is_resumed && !cluster.may_feel_fault(self.begun);
+        let is_check = CommandKind::is(&self.name, &[Finally, Eventually]);
+        facts.is_late = facts.is_expected() && !is_resumed && !is_check && !cluster.may_feel_fault(self.begun);
         let has_hung = facts.excuse() == Some(Rule::Endless) || (facts.manner == Manner::Deadlock && follows_checks);
         if has_hung && is_resumed {
             state.tries.note(self, None, Answer::Failure(Failure::Stall, status.as_str().into()));
@@ -141,7 +146,7 @@ impl Started<'_> {
             if facts.excuse() == Some(Rule::Retried) && self.runner.has_had_faults() {
                 state.tries.unexpected.entry(self.ability(None)).or_insert_with(|| error.to_owned());
             }
-            if facts.is_expected() && CommandKind::is(&self.name, &[Finally, Eventually]) {
+            if facts.is_expected() && is_check {
                 state.tries.error_of_check = Some(error.to_owned());
             }
             state.tries.note(self, None, Answer::Failure(Failure::Forbidden, error.into()));
