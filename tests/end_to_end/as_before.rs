@@ -362,6 +362,33 @@ node = { command = ['sh', '-c', 'mkdir /tmp/{name} || : >/tmp/again; exec sleep 
 
 #[test]
 #[ignore = "needs a sandbox"]
+fn a_line_that_a_driver_always_prints_is_not_its_last_error() {
+    let service = |failure: &str, last: &str| {
+        let description = "commands.expected = ['busy']
+node = { command = ['sh', '-c', 'mkdir /tmp/{name} || : >/tmp/again; exec sleep 999'], ready = ['true'] }";
+        let driver = format!("trap 'echo {last}' EXIT; [ ! -e /tmp/again ] || {{ echo busy; {failure}; exit 1; }}");
+        (machine(description, &[("serial_driver_a", &driver)]), "--rate 5")
+    };
+    let last = "the lock is released";
+    simulate(service("rm /tmp/again", last), 1, 0);
+    assert!(simulate(service(":", last), 1, 3).contains("for recovery: busy"));
+    assert!(simulate(service("rm /tmp/again; echo a loss", last), 1, 1).contains("an unexpected error: a loss"));
+    assert!(simulate(service("rm /tmp/again", "lost $? rows"), 1, 2).contains("print the error last"));
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_note_says_that_a_singleton_has_ended_too_early() {
+    let notes = |driver: &str| {
+        let description = "node = { command = ['sleep', '999'], ready = ['true'] }";
+        let system = machine(description, &[("singleton_driver_a", driver), ("eventually_a", "")]);
+        simulate((system, ""), 1, 0).contains("no load has tested")
+    };
+    assert!(notes("sleep 1") && !notes("sleep 3"));
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
 fn without_faults_a_check_may_ask_for_the_time_for_recovery() {
     let queue = |work: &str, cleanup: &str, code| {
         let description = "commands.expected = ['busy']\nnode = { command = ['sh', 'worker.sh'], ready = ['true'] }";

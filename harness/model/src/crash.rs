@@ -42,6 +42,8 @@ const DETAILS: [&str; 4] = ["detail:", "caused by", "cause:", "reason:"];
 /// The beginnings of words with which a program says why it gives up.
 const ERRORS: &str = "fatal panic crit error exception fail cannot could unable corrupt abort invalid mismatch exceeded \
     unexpected inconsistent violat damaged";
+/// The words with which a script announces its cleanup or its end, whatever its result.
+const CLOSING_WORDS: &str = "clean cleaned cleaning cleanup up teardown done finished exiting";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Kind {
@@ -146,6 +148,14 @@ fn signal_or_code(signal: Option<i32>, code: Option<i32>) -> String {
 /// Returns the lines that are neither empty nor a part of a stack.
 pub fn spoken(lines: &[String]) -> impl DoubleEndedIterator<Item = &String> {
     lines.iter().filter(|line| !line.trim().is_empty() && !last_words::is_of_stack(line))
+}
+
+/// Returns whether a line only says that a script ends, such as `Cleaning up...`.
+#[doc(hidden)]
+pub fn is_closing(line: &str) -> bool {
+    let mut words = line.split(|letter: char| !letter.is_alphanumeric()).filter(|word| !word.is_empty()).peekable();
+    let is_usual = |word: &str| CLOSING_WORDS.split(' ').any(|usual| usual.eq_ignore_ascii_case(word));
+    words.peek().is_some() && words.all(is_usual)
 }
 
 /// Returns whether a line only points to a place in the one before it.

@@ -51,6 +51,8 @@ const OF_WEB_SERVERS: [&str; 5] =
 const FAILED_CHILD: &str = "returned non-zero exit status";
 /// Words with which any failure may be announced.
 const USUAL_WORDS: &str = "the a test check command assertion error fail failed failure exit exited with code status";
+/// Words that follow the number of failed checks in a summary.
+const COUNTED: [&str; 7] = ["fail", "error", "wrong", "bad", "problem", "mismatch", "violation"];
 
 /// The data that all violations of one bug share. Files store it, so it has no sentence of Whitewater: its texts come from
 /// the system, with `#` for what changes from run to run.
@@ -292,10 +294,20 @@ fn needs_place(message: &str) -> bool {
     !is_telling(message) || OF_RUNTIMES.iter().any(|part| message.contains(part))
 }
 
+/// Returns whether a masked line counts failures, as `# passed, # failed` and `errors: #` do.
+fn is_summary(message: &str) -> bool {
+    let is_counted = |word: &str| COUNTED.iter().any(|start| word.to_lowercase().starts_with(start));
+    message.split([',', ';']).any(|part| {
+        let words = Vec::from_iter(part.split([' ', ':', '=', '.']).filter(|word| !word.is_empty()));
+        matches!(words[..], [.., "#", word] | [word, "#"] if is_counted(word))
+    })
+}
+
 /// A script may end all its failures with one line, such as `check FAILED`. The line before that then tells them apart.
 fn with_line_before(message: String, output: &[String]) -> CommandFailure<'static> {
     let mut lines = crash::spoken(output).rev().map(|line| masked(line));
-    let says_nothing = own_words(&message) == 0 && lines.next().is_some_and(|last| last == message);
+    let is_general = own_words(&message) == 0 || is_summary(&message) || crash::is_closing(&message);
+    let says_nothing = is_general && lines.next().is_some_and(|last| last == message);
     match lines.next() {
         Some(line) if says_nothing && is_telling(&line) => CommandFailure::AfterLine { message, line },
         _ => CommandFailure::Message(message),

@@ -160,7 +160,7 @@ impl Retry {
             RetryOutcome::Unobserved => {
                 return remark(format!(
                     "{ability} worked again only after the last checks, which may have hidden an outage; \
-                     a simulation can decide that (--deterministic)"
+                     if this was a real run, --deterministic can decide that"
                 ));
             }
             RetryOutcome::FollowedChecks | RetryOutcome::OnlyAfterChecks => {

@@ -32,6 +32,7 @@ pub enum Topic {
     StaysSlow { key: String },
     SlowCheck { command: String },
     UnrepeatableCheck { command: String },
+    EarlySingleton { command: String },
     UsualError,
     RecoveryAfterChecks,
     ChecksAfterOutage,
@@ -114,6 +115,9 @@ impl fmt::Display for Topic {
             Topic::UnrepeatableCheck { command } => {
                 &format!("{command} did not check new work, because it cannot run twice, even without faults")
             }
+            Topic::EarlySingleton { command } => &format!(
+                "{command} ended before the last fault did, so no load has tested the recovery; a serial driver would"
+            ),
             Topic::UsualError => {
                 "the system got more than the time for recovery, because it gave only an error that is usual for it"
             }

@@ -8,6 +8,7 @@ use crate::{
     nemesis,
     outcome::CallError,
     runner::workload::actors::kind_of,
+    test::CommandKind,
     words::{duration_of, plural},
 };
 use std::collections::BTreeMap;
@@ -69,7 +70,9 @@ pub(crate) fn slow(asked: Option<f64>, stats: &Stats, operations: &[Operation]) 
 /// Returns a warning about unknown outcomes in a run without faults. Except for timeouts, they point to a mistake in a client.
 fn unclear(operations: &[Operation]) -> Option<String> {
     let timeout = CallError::Timeout.to_string();
-    let unknown = operations.iter().filter(|operation| operation.outcome == Outcome::Info);
+    // Such a script may ask for another start.
+    let is_last_check = |it: &Operation| CommandKind::is(&it.f, &[CommandKind::Finally, CommandKind::Eventually]);
+    let unknown = operations.iter().filter(|it| it.outcome == Outcome::Info && !is_last_check(it));
     let errors = Vec::from_iter(unknown.filter_map(|it| it.error.as_deref()).filter(|error| **error != timeout));
     let operations = plural(errors.len() as u64, "operation", "operations");
     Some(format!("without any fault, {operations} had an unknown outcome, the first with: {}", errors.first()?))

@@ -143,11 +143,15 @@ fn a_signal_and_the_source_of_an_assertion_tell_failures_with_one_message_apart(
 #[test]
 fn the_line_before_tells_failures_apart_whose_last_line_says_nothing() {
     let failed = |before: &str, last: &str| Identity::of_command("a", "1", &[before.to_owned(), last.to_owned()]);
-    let (lost, left) = (failed("7 rows are lost", "check FAILED"), failed("the lock is left", "check FAILED"));
-    assert!(lost.covers(&failed("9 rows are lost", "check FAILED")) && !lost.covers(&left) && !left.covers(&lost));
-    let stored = Identity::Command { command: "a".into(), message: "check FAILED".into() };
-    assert!(stored.covers(&lost), "an accept file of an earlier version");
-    assert_eq!(failed("opened the log", "rows are lost"), failed("opened the index", "rows are lost"));
+    for last in ["check FAILED", "checked 2 counters, 1 wrong", "3 failed, 4 passed", "Errors: 2", "Cleaning up..."] {
+        let (lost, left) = (failed("7 rows are lost", last), failed("the lock is left", last));
+        assert!(lost.covers(&failed("9 rows are lost", last)) && !lost.covers(&left) && !left.covers(&lost), "{last}");
+        let stored = Identity::Command { command: "a".into(), message: masked(last) };
+        assert!(stored.covers(&lost), "an accept file of an earlier version");
+    }
+    for last in ["rows are lost", "3 wrong balances", "the cleanup lost 3 rows"] {
+        assert_eq!(failed("opened the log", last), failed("opened the index", last));
+    }
 }
 
 #[test]

@@ -163,6 +163,12 @@ pub fn gaps(commands: &Commands, record: &Record, ends: &CommandEnds) -> Vec<Gap
             gaps.push(Gap::remark(GapKind::Operations, sentence, is_decisive));
         }
     }
+    // All other drivers go on after the faults.
+    let last_heal = record.faults.iter().filter(|fault| fault.started.is_some()).filter_map(|fault| fault.healed).max();
+    let singleton = record.operations.iter().find(|it| CommandKind::is(&it.f, &[CommandKind::Singleton]));
+    if let Some(driver) = singleton.filter(|it| last_heal.is_some_and(|heal| it.last_time() < heal)) {
+        gaps.push(Gap::skipped(Topic::EarlySingleton { command: driver.f.to_string() }, ""));
+    }
     let mut untried = Vec::new();
     for name in commands.names.iter().map(String::as_str) {
         let starts = Vec::from_iter(record.operations.iter().filter(|it| *it.f == *name));

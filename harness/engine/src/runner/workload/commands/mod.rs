@@ -3,6 +3,7 @@
 
 mod actors;
 mod checks;
+mod closing;
 mod confirmation;
 mod console;
 mod ending;

@@ -123,6 +123,8 @@ impl Started<'_> {
         if follows_checks && finished.completion.outcome == Outcome::Fail {
             finished.excuse(Rule::Retried);
         }
+        let is_expected = finished.failure.as_ref().is_some_and(|(_, facts)| facts.is_expected());
+        let last_words = if is_expected { &self.body(&last_words.join("\n")).lines } else { last_words };
         let mut state = lock(&self.runner.state);
         let (status, facts) = match &mut finished.failure {
             Some(failure) if finished.completion.outcome != Outcome::Ok => failure,
@@ -132,21 +134,19 @@ impl Started<'_> {
         };
         let is_resumed = self.runner.is_resumed.load(Relaxed);
         let is_check = CommandKind::is(&self.name, &[Finally, Eventually]);
-        facts.is_late = facts.is_expected() && !is_resumed && !is_check && !cluster.may_feel_fault(self.begun);
+        facts.is_late = is_expected && !is_resumed && !is_check && !cluster.may_feel_fault(self.begun);
         let has_hung = facts.excuse() == Some(Rule::Endless) || (facts.manner == Manner::Deadlock && follows_checks);
         if has_hung && is_resumed {
             state.tries.note(self, None, Answer::Failure(Failure::Stall, status.as_str().into()));
         } else if has_hung {
             state.tries.endless.insert(self.name.clone());
-        } else if facts.excuse().is_some()
-            && (facts.is_expected() || follows_checks || state.succeeded.contains(&self.name))
-        {
+        } else if facts.excuse().is_some() && (is_expected || follows_checks || state.succeeded.contains(&self.name)) {
             let said = crash::cause_given(last_words, &facts.exit.map(crash::status_name).unwrap_or_default());
             let error = said.lines().next().unwrap_or(status);
             if facts.excuse() == Some(Rule::Retried) && self.runner.has_had_faults() {
                 state.tries.unexpected.entry(self.ability(None)).or_insert_with(|| error.to_owned());
             }
-            if facts.is_expected() && is_check {
+            if is_expected && is_check {
                 state.tries.error_of_check = Some(error.to_owned());
             }
             state.tries.note(self, None, Answer::Failure(Failure::Forbidden, error.into()));
