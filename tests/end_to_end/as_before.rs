@@ -282,10 +282,10 @@ node = { command = ['sh', '-c', 'mkdir /tmp/{name} || date +%s >/tmp/again; exec
         assert!(said.contains("raise --recovery (in a second run with later checks"), "{said}");
         assert!(said.contains("the charts and the history show the first run"), "{said}");
     }
-    // A driver that is failing goes on before the check, so one run decides.
+    // Here a driver is failing when the check begins.
     for (seconds, check, code) in [(999, removal, 3), (999, repair, 3), (2, removal, 0), (2, "sleep 20", 0)] {
         let said = simulate(service(seconds, check), 1, code);
-        assert!(!said.contains("later checks") && !said.contains("only after the last"), "{said}");
+        assert!(said.contains("later checks") && !said.contains("only after the last"), "{said}");
     }
     assert!(simulate(service(999, "echo a loss; exit 1"), 1, 1).contains("a loss"));
 }

@@ -14,11 +14,10 @@ impl Recovery<'_> {
     /// Runs the checks that have let the load go first.
     pub(super) async fn check_last(&mut self) -> Result<(), RunError> {
         // After an outage, a second run has answered its question, and the first one has made the checks.
-        if self.run.is_interrupted() || (self.run.test.postpones_last_checks && !self.has_recovered()) {
+        if self.run.is_interrupted() || !self.has_recovered() {
             return Ok(());
         }
-        let mut unfinished = self.run.actors.check_last(self.clients, &self.core).await?;
-        unfinished.failures.retain(|failure| !self.failures.contains(failure));
+        let unfinished = self.run.actors.check_last(self.clients, &self.core).await?;
         self.failures.extend(unfinished.failures);
         self.progress.retries.extend(unfinished.retries);
         self.progress.gaps.extend(unfinished.gaps);

@@ -242,8 +242,8 @@ impl Recovery<'_> {
     async fn check_finally(&mut self, generator: &mut dyn Generator, next_process: ProcessId) -> Result<(), RunError> {
         let answers = self.served.as_ref().err().is_none_or(|error| error.outcome == Some(Outcome::Ok));
         let has_recovered = self.failures.is_empty();
-        let (clients, core, calm) = (self.clients, &self.core, &self.calm_of_workload());
-        let ending = Ending { clients, generator, next_process, core, calm, has_recovered, answers };
+        let ending =
+            Ending { clients: self.clients, generator, next_process, core: &self.core, has_recovered, answers };
         let unfinished = self.run.actors.finish(ending).await?;
         self.failures.extend(unfinished.failures);
         self.progress.retries.extend(unfinished.retries);
@@ -319,7 +319,8 @@ impl Recovery<'_> {
         if run.is_interrupted() {
             return Ok(Vec::new());
         }
-        let (asked, calm) = (&run.test.abilities_to_repeat, &mut self.calm_of_workload());
+        let (asked, end) = (&run.test.abilities_to_repeat, self.progress.workload_end.unwrap_or_default());
+        let calm = &mut self.calm(end, Duration::from_millis(run.test.recovery_ms));
         if asked.is_empty() && faults.iter().any(|fault| fault.healed.is_some()) {
             calm.checks = self.checks.as_nanos() as u64;
         }
@@ -355,10 +356,6 @@ impl Recovery<'_> {
         let middle = if self.run.test.abilities_to_repeat.is_empty() { end / 2 } else { end };
         let pause = idle..self.clients.clock.now();
         Calm::new(self.run.test, &self.progress.faults, middle, pause, recovery.as_nanos() as u64)
-    }
-
-    fn calm_of_workload(&self) -> Calm {
-        self.calm(self.progress.workload_end.unwrap_or_default(), Duration::from_millis(self.run.test.recovery_ms))
     }
 
     async fn watch_supervised(&mut self) {

@@ -159,7 +159,6 @@ pub(crate) struct Ending<'a> {
     pub generator: &'a mut dyn Generator,
     pub next_process: ProcessId,
     pub core: &'a Core,
-    pub calm: &'a Calm,
     /// Whether the core has served again, and each of its nodes is ready.
     pub has_recovered: bool,
     /// Whether the core answers, even if it drops writes.

@@ -93,12 +93,11 @@ impl Actors for CommandRunner<'_> {
     }
 
     fn finish<'a>(&'a self, ending: Ending<'a>) -> BoxFuture<'a, Result<Unfinished, RunError>> {
-        let Ending { clients, next_process, core, calm, has_recovered, .. } = ending;
+        let Ending { clients, next_process, core, has_recovered, .. } = ending;
         Box::pin(async move {
             if !has_recovered || *self.interrupt.borrow() {
                 return Ok(Unfinished::default());
             }
-            self.are_checks_postponed.store(self.has_to_go_first(clients.clock, calm), Relaxed);
             let (mut process, last, begun) = (next_process, self.last_commands(), self.cluster.now());
             self.run_each(&last, clients, &mut process, &core.names).await.map_err(|error| self.run_error(error))?;
             let Unfinished { failures, retries, passed, .. } = self.shortfalls_of_checks();

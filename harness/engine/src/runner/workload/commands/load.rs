@@ -7,7 +7,7 @@ use crate::{
     history::ProcessId,
     lock,
     runner::{
-        Clients, Clock,
+        Clients,
         recovery::measure::{Calm, Load, Series},
         workload::actors::Work,
     },
@@ -41,19 +41,6 @@ impl CommandRunner<'_> {
         self.cluster.test().walk.is_none()
             && !self.cluster.activity.are_commands_stopped.load(Relaxed)
             && !lock(&self.state).has_failed
-    }
-
-    /// Returns whether the load has to go on before the last checks. These might repair the system for a driver that is failing,
-    /// or remove its data, and then the run could not show whether it recovers.
-    pub(super) fn has_to_go_first(&self, clock: Clock, calm: &Calm) -> bool {
-        if self.cluster.test().postpones_last_checks {
-            return true;
-        }
-        let all = lock(&self.state).tries.series(clock, calm);
-        self.has_last_checks()
-            && self.has_had_faults()
-            && self.may_go_on()
-            && all.iter().any(|series| series.was_failing_before_checks(calm))
     }
 }
 

@@ -137,7 +137,7 @@ impl<'a> CommandRunner<'a> {
             notes,
             places,
             is_resumed: AtomicBool::new(false),
-            are_checks_postponed: AtomicBool::new(false),
+            are_checks_postponed: AtomicBool::new(cluster.test().postpones_last_checks),
             has_ended: Notify::new(),
             state: Mutex::default(),
         })
