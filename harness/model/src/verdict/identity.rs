@@ -294,21 +294,26 @@ fn needs_place(message: &str) -> bool {
     !is_telling(message) || OF_RUNTIMES.iter().any(|part| message.contains(part))
 }
 
-/// Returns whether a masked line counts failures, as `# passed, # failed` and `errors: #` do.
-fn is_summary(message: &str) -> bool {
+/// Returns whether a line counts failures, as `3 passed, 1 failed` and `errors: 2` do.
+fn is_summary(line: &str) -> bool {
     let is_counted = |word: &str| COUNTED.iter().any(|start| word.to_lowercase().starts_with(start));
-    message.split([',', ';']).any(|part| {
+    let is_number = |word: &str| word.parse::<u64>().is_ok();
+    line.split([',', ';']).any(|part| {
         let words = Vec::from_iter(part.split([' ', ':', '=', '.']).filter(|word| !word.is_empty()));
-        matches!(words[..], [.., "#", word] | [word, "#"] if is_counted(word))
+        match words[..] {
+            [word, number] if is_number(number) => is_counted(word),
+            [.., number, word] => is_number(number) && is_counted(word),
+            _ => false,
+        }
     })
 }
 
 /// A script may end all its failures with one line, such as `check FAILED`. The line before that then tells them apart.
 fn with_line_before(message: String, output: &[String]) -> CommandFailure<'static> {
-    let mut lines = crash::spoken(output).rev().map(|line| masked(line));
-    let is_general = own_words(&message) == 0 || is_summary(&message) || crash::is_closing(&message);
-    let says_nothing = is_general && lines.next().is_some_and(|last| last == message);
-    match lines.next() {
+    let mut lines = crash::spoken(output).rev();
+    let is_general = |last: &String| own_words(&message) == 0 || is_summary(last) || crash::is_closing(last);
+    let says_nothing = lines.next().is_some_and(|last| masked(last) == message && is_general(last));
+    match lines.next().map(|line| masked(line)) {
         Some(line) if says_nothing && is_telling(&line) => CommandFailure::AfterLine { message, line },
         _ => CommandFailure::Message(message),
     }
