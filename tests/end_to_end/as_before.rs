@@ -378,6 +378,34 @@ node = { command = ['sh', '-c', 'mkdir /tmp/{name} || : >/tmp/again; exec sleep 
 
 #[test]
 #[ignore = "needs a sandbox"]
+fn the_success_of_a_last_check_shows_which_lines_it_always_prints() {
+    let service = |failure: &str| {
+        let description = "commands.expected = ['busy']
+node = { command = ['sh', '-c', 'mkdir /tmp/{name} || : >/tmp/again; exec sleep 999'], ready = ['true'] }";
+        let check = format!(
+            "trap 'echo the lock is released' EXIT; [ ! -e /tmp/again ] || {{ echo busy; {failure}; exit 1; }}"
+        );
+        (machine(description, &[("serial_driver_a", ""), ("eventually_a", &check)]), "--rate 2")
+    };
+    simulate(service("rm /tmp/again"), 1, 0);
+    assert!(simulate(service("rm /tmp/again; echo a loss"), 1, 2).contains("printed `a loss` after an expected error"));
+    assert!(simulate(service(":"), 1, 3).contains("for recovery: busy"));
+    simulate(service("rm /tmp/again; echo a row is lost"), 1, 1);
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn python_prints_its_lines_in_their_order() {
+    let driver = r#"exec python3 -Sc 'import sys; print("a step"); print("a loss", file=sys.stderr); sys.exit(1)'"#;
+    let system = machine("", &[("serial_driver_a", driver)]);
+    let mut test = system.command("test --system system.toml --deterministic --nemesis none --time-limit 1s");
+    let output = test.env_remove("PYTHONUNBUFFERED").output().expect("the program starts");
+    let said = String::from_utf8_lossy(&output.stdout);
+    assert!(said.contains("serial_driver_a failed: a loss"), "{said}");
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
 fn a_note_says_that_a_singleton_has_ended_too_early() {
     let notes = |driver: &str| {
         let description = "node = { command = ['sleep', '999'], ready = ['true'] }";

@@ -42,6 +42,9 @@ const DETAILS: [&str; 4] = ["detail:", "caused by", "cause:", "reason:"];
 /// The beginnings of words with which a program says why it gives up.
 const ERRORS: &str = "fatal panic crit error exception fail cannot could unable corrupt abort invalid mismatch exceeded \
     unexpected inconsistent violat damaged";
+/// Words with which a check describes wrong data.
+pub(crate) const COMPLAINTS: &str =
+    "lost gone missing wrong bad stale twice duplicate duplicates differ differs should expected no not never";
 /// The words with which a script announces its cleanup or its end, whatever its result.
 const CLOSING_WORDS: &str = "clean cleaned cleaning cleanup up teardown done finished exiting";
 
@@ -156,6 +159,17 @@ pub fn is_closing(line: &str) -> bool {
     let mut words = line.split(|letter: char| !letter.is_alphanumeric()).filter(|word| !word.is_empty()).peekable();
     let is_usual = |word: &str| CLOSING_WORDS.split(' ').any(|usual| usual.eq_ignore_ascii_case(word));
     words.peek().is_some() && words.all(is_usual)
+}
+
+/// Returns whether a line has a word for an error or for wrong data.
+#[doc(hidden)]
+pub fn names_failure(line: &str) -> bool {
+    !error_words(line).is_empty() || has_word(COMPLAINTS, line)
+}
+
+pub(crate) fn has_word(words: &str, line: &str) -> bool {
+    line.split(|letter: char| !letter.is_alphabetic())
+        .any(|word| words.split(' ').any(|it| it.eq_ignore_ascii_case(word)))
 }
 
 /// Returns whether a line only points to a place in the one before it.

@@ -1,9 +1,13 @@
 //! A violation or a missed limit, with the place where it arose.
 
-use super::{Identity, LOGS, OWN_CHECK, PROCESSES};
+use super::{
+    Identity, LOGS, OWN_CHECK, PROCESSES,
+    identity::{notation::after_line, says_less},
+};
 use crate::{
     checker::{CheckResult, Violation, Witness, assertions, judge::is_gate},
     crash,
+    mask::masked,
     symptom::{RECOVERY, Symptom},
     test::{Commands, HEALTH},
 };
@@ -79,8 +83,12 @@ impl Accusation {
 
     /// Returns the name of a failed command with its message, if it has printed one.
     pub(super) fn in_own_words(&self) -> Option<String> {
-        let Identity::Command { command, .. } = &self.origin.identity else { return None };
-        Some(format!("{command} failed: {}", self.origin.said.lines().next()?.trim()))
+        let Identity::Command { command, message } = &self.origin.identity else { return None };
+        let mut lines = self.origin.said.lines();
+        let last = lines.next()?;
+        let is_cause =
+            |before: &&str| *message == after_line(&masked(last), &masked(before)) && says_less(last, before);
+        Some(format!("{command} failed: {}", lines.next().filter(is_cause).unwrap_or(last).trim()))
     }
 
     /// Returns what broke in one sentence, with the words of the program if it has given any.

@@ -1,5 +1,6 @@
 //! Tells violations apart: those of one bug have one identity in all runs, and those of two bugs have two.
 
+mod last_line;
 pub(super) mod notation;
 
 use super::{LOGS, OWN_CHECK, Shortfall};
@@ -13,9 +14,10 @@ use crate::{
     symptom::RECOVERY,
     test::HEALTH,
 };
+pub(super) use last_line::says_less;
 use notation::{
     CommandFailure, SIGNAL, STATEMENT, after_line, before_brackets, is_short_form, lacks_cause, quoted_in,
-    split_at_line, with_answer, without_lines, without_text,
+    split_at_line, with_answer, without_label, without_lines, without_text,
 };
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -51,8 +53,6 @@ const OF_WEB_SERVERS: [&str; 5] =
 const FAILED_CHILD: &str = "returned non-zero exit status";
 /// Words with which any failure may be announced.
 const USUAL_WORDS: &str = "the a test check command assertion error fail failed failure exit exited with code status";
-/// Words that follow the number of failed checks in a summary.
-const COUNTED: [&str; 7] = ["fail", "error", "wrong", "bad", "problem", "mismatch", "violation"];
 
 /// The data that all violations of one bug share. Files store it, so it has no sentence of Whitewater: its texts come from
 /// the system, with `#` for what changes from run to run.
@@ -195,6 +195,7 @@ impl Identity {
             (ForbiddenLine { line: pattern }, ForbiddenLine { line: text })
             | (OwnCheck { message: pattern }, OwnCheck { message: text }) => says(pattern, text),
             (Identity::Command { command, message }, Identity::Command { command: failed, message: said }) => {
+                let (message, said) = (without_label(message), without_label(said));
                 if matches(command, failed) {
                     says(message, said) || is_short_form(message, said)
                 } else {
@@ -294,27 +295,13 @@ fn needs_place(message: &str) -> bool {
     !is_telling(message) || OF_RUNTIMES.iter().any(|part| message.contains(part))
 }
 
-/// Returns whether a line counts failures, as `3 passed, 1 failed` and `errors: 2` do.
-fn is_summary(line: &str) -> bool {
-    let is_counted = |word: &str| COUNTED.iter().any(|start| word.to_lowercase().starts_with(start));
-    let is_number = |word: &str| word.parse::<u64>().is_ok();
-    line.split([',', ';']).any(|part| {
-        let words = Vec::from_iter(part.split([' ', ':', '=', '.']).filter(|word| !word.is_empty()));
-        match words[..] {
-            [word, number] if is_number(number) => is_counted(word),
-            [.., number, word] => is_number(number) && is_counted(word),
-            _ => false,
-        }
-    })
-}
-
 /// A script may end all its failures with one line, such as `check FAILED`. The line before that then tells them apart.
 fn with_line_before(message: String, output: &[String]) -> CommandFailure<'static> {
     let mut lines = crash::spoken(output).rev();
-    let is_general = |last: &String| own_words(&message) == 0 || is_summary(last) || crash::is_closing(last);
-    let says_nothing = lines.next().is_some_and(|last| masked(last) == message && is_general(last));
-    match lines.next().map(|line| masked(line)) {
-        Some(line) if says_nothing && is_telling(&line) => CommandFailure::AfterLine { message, line },
+    match (lines.next(), lines.next()) {
+        (Some(last), Some(before)) if masked(last) == message && says_less(last, before) => {
+            CommandFailure::AfterLine { message, line: masked(before) }
+        }
         _ => CommandFailure::Message(message),
     }
 }

@@ -176,7 +176,7 @@ impl Retry {
                 let topic = Topic::SlowCheck { command: ability.key() };
                 let advice =
                     "; if it waits for your system, let it give up with an expected error, so that --recovery applies";
-                return Some(Gap::skipped(topic, &format!(", {error}{advice}")));
+                return Some(Gap::skipped(topic, &format!(": it ran for {error}{advice}")));
             }
             RetryOutcome::Undecided => (Weight::Remark, "its tries are too few to rule out chance"),
             RetryOutcome::Contended => (Weight::Remark, "its failures may be conflicts between clients; lower --rate"),

@@ -17,6 +17,7 @@ pub(super) const STATEMENT: &str = "assert ";
 pub(super) const SIGNAL: &str = "SIG";
 const LINE_BEFORE: &str = "after ";
 const DIED: &str = " died of ";
+const UNEXPECTED: &str = "an unexpected error: ";
 const STATUS: &str = "status ";
 const NO_STATUS: &str = "no status";
 
@@ -43,7 +44,7 @@ impl CommandFailure<'_> {
             Self::Signal { message, signal } => format!("{message} [{signal}]"),
             Self::AfterLine { message, line } => after_line(&message, &line),
             Self::Test { name: Some(name), error } => format!("{}: {}", literal(name), masked(error)),
-            Self::Test { name: None, error } => format!("an unexpected error: {}", masked(error)),
+            Self::Test { name: None, error } => format!("{UNEXPECTED}{}", masked(error)),
             Self::Deadlock => DEADLOCK.to_owned(),
             Self::Hang => "hang".to_owned(),
         };
@@ -53,6 +54,11 @@ impl CommandFailure<'_> {
 
 pub fn deadlock_of_node() -> Identity {
     Identity::Crash { message: DEADLOCK.to_owned(), frames: Vec::new(), status: String::new() }
+}
+
+/// Returns the message that a command would have if it had not also printed an expected error.
+pub(super) fn without_label(message: &str) -> &str {
+    message.strip_prefix(UNEXPECTED).unwrap_or(message)
 }
 
 /// Returns a message with the line of output that tells its cause. The message alone covers that form.

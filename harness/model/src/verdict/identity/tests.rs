@@ -143,15 +143,20 @@ fn a_signal_and_the_source_of_an_assertion_tell_failures_with_one_message_apart(
 #[test]
 fn the_line_before_tells_failures_apart_whose_last_line_says_nothing() {
     let failed = |before: &str, last: &str| Identity::of_command("a", "1", &[before.to_owned(), last.to_owned()]);
-    for last in ["check FAILED", "checked 2 counters, 1 wrong", "3 failed, 4 passed", "Errors: 2", "Cleaning up..."] {
+    let summaries = ["checked 2 counters, 1 wrong", "3 failed, 4 passed", "Errors: 2"];
+    for last in summaries.into_iter().chain(["check FAILED", "Cleaning up...", "removing the temporary files"]) {
         let (lost, left) = (failed("7 rows are lost", last), failed("the lock is left", last));
         assert!(lost.covers(&failed("9 rows are lost", last)) && !lost.covers(&left) && !left.covers(&lost), "{last}");
         let stored = Identity::Command { command: "a".into(), message: masked(last) };
         assert!(stored.covers(&lost), "an accept file of an earlier version");
     }
-    for last in ["rows are lost", "3 wrong balances", "the cleanup lost 3 rows"] {
+    assert!(!failed("rows are lost", "wrote a report").covers(&failed("the sum is wrong", "wrote a report")));
+    for last in ["rows are lost", "3 wrong balances", "the cleanup lost 3 rows", "order 5 has 2 charges"] {
         assert_eq!(failed("opened the log", last), failed("opened the index", last));
     }
+    let (alone, after_error) =
+        (failed("", "rows are lost"), CommandFailure::Test { name: None, error: "rows are lost" });
+    assert!(alone.is_shown_by(&after_error.identity("a")));
 }
 
 #[test]

@@ -3,25 +3,51 @@
 use super::errors::lines_of;
 use crate::{crash, mask::masked};
 
-/// The lines with which a command has ended its latest success, the last one first.
-#[derive(Default)]
-pub(super) struct UsualEnd(Vec<String>);
-
-/// The output of a failed command, without its closing lines.
-#[derive(Debug, PartialEq)]
-pub(super) struct Body {
-    pub lines: Vec<String>,
-    /// A closing line whose numbers differ from those of the success. It may count failures.
-    pub changed: Option<String>,
-}
-
 /// The number of lines that are compared.
 const LINES_MAX: usize = 20;
 
+/// The lines with which a command has ended its latest success, the last one first.
+#[derive(Default)]
+pub(super) struct UsualEnd(Vec<UsualLine>);
+
+struct UsualLine {
+    masked: String,
+    /// A word is `None` if it differs between successes, as a time does.
+    words: Vec<Option<String>>,
+}
+
+/// The output of a failed command, without its closing lines.
+pub(super) struct Body {
+    pub lines: Vec<String>,
+    /// A closing line with a value that no success has had. That may be a number of failures.
+    pub changed: Option<String>,
+}
+
+impl UsualLine {
+    fn new(line: &str, earlier: Option<&UsualLine>) -> UsualLine {
+        let mut words = Vec::from_iter(line.split_whitespace().map(|word| Some(word.to_owned())));
+        let masked = masked(line);
+        for (word, earlier) in
+            words.iter_mut().zip(earlier.filter(|it| it.masked == masked).map_or(&[][..], |it| &it.words))
+        {
+            if word != earlier {
+                *word = None;
+            }
+        }
+        UsualLine { masked, words }
+    }
+
+    fn has_words_of(&self, line: &str) -> bool {
+        let words = Vec::from_iter(line.split_whitespace());
+        words.len() == self.words.len()
+            && self.words.iter().zip(words).all(|(usual, word)| usual.as_ref().is_none_or(|usual| usual == word))
+    }
+}
+
 impl UsualEnd {
-    pub fn of(output: &str) -> UsualEnd {
-        let last = output.lines().rev().flat_map(lines_of);
-        UsualEnd(last.filter(|line| !line.is_empty()).take(LINES_MAX).collect())
+    pub fn note_success(&mut self, output: &str) {
+        let last = output.lines().rev().flat_map(lines_of).filter(|line| !line.is_empty()).take(LINES_MAX);
+        self.0 = last.enumerate().map(|(at, line)| UsualLine::new(&line, self.0.get(at))).collect();
     }
 
     /// A success may have handled an expected error, so no line that `is_listed` is a closing one.
@@ -29,11 +55,11 @@ impl UsualEnd {
         let (mut body, mut usual) = (Body { lines: lines_of(output), changed: None }, self.0.iter());
         while let Some(line) = body.lines.last().filter(|line| !is_listed(line)) {
             if !line.is_empty() {
-                match usual.next() {
-                    Some(usual) if usual == line => {}
-                    Some(usual) if masked(usual) == masked(line) => body.changed = Some(line.clone()),
-                    _ if crash::is_closing(line) => {}
-                    _ => break,
+                match usual.next().filter(|usual| usual.masked == masked(line)) {
+                    Some(usual) if usual.has_words_of(line) => {}
+                    Some(_) => body.changed = Some(line.clone()),
+                    None if crash::is_closing(line) => {}
+                    None => break,
                 }
             }
             body.lines.pop();
@@ -47,16 +73,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_lines_that_a_success_has_too_are_removed() {
-        let usual = UsualEnd::of("refused\nwrote 3 rows\n\nthe lock is released\n");
+    fn only_lines_that_successes_have_too_are_removed() {
+        let mut usual = UsualEnd::default();
+        for time in [5, 7, 7] {
+            usual.note_success(&format!("refused\nwrote 3 rows in {time} ms\n\nthe lock is released\n"));
+        }
         let body = |output: &str| {
             let Body { lines, changed } = usual.body(output, |line| line == "refused");
             (lines.join("|"), changed)
         };
-        assert_eq!(body("refused\nwrote 3 rows\nthe lock is released\n"), ("refused".to_owned(), None));
+        assert_eq!(body("refused\nwrote 3 rows in 9 ms\nthe lock is released\n"), ("refused".to_owned(), None));
         assert_eq!(body("refused\nlost a row\nthe lock is released\n"), ("refused|lost a row".to_owned(), None));
         assert_eq!(body("refused\nCleaning up...\n"), ("refused".to_owned(), None));
-        let changed = Some("wrote 0 rows".to_owned());
-        assert_eq!(body("refused\nwrote 0 rows\nthe lock is released"), ("refused".to_owned(), changed));
+        let changed = Some("wrote 0 rows in 7 ms".to_owned());
+        assert_eq!(body("refused\nwrote 0 rows in 7 ms\nthe lock is released"), ("refused".to_owned(), changed));
     }
 }

@@ -16,6 +16,7 @@ mod load;
 mod place;
 mod process;
 mod quiet;
+mod script;
 mod suite;
 mod tries;
 mod usual;

@@ -40,6 +40,7 @@ use std::{
 use tokio::time::sleep;
 
 const LOG: &str = "output.txt";
+const UNBUFFERED: &str = "PYTHONUNBUFFERED";
 /// The extension of the folder for the assertions of one start after the last checks. These checks may have made them false.
 const AFTER_CHECKS: &str = "assertions";
 /// A command begins only after a line on its standard input. By then it is among the processes of its node, so no kill
@@ -124,6 +125,10 @@ impl CommandRunner<'_> {
         command.env("WHITEWATER_NOTES", notes).env("ANTITHESIS_STOP_FAULTS", quiet::program(&self.folder));
         command.env("WHITEWATER_NODE", node).env("WHITEWATER_NODES", cluster.nodes().join(","));
         command.env("WHITEWATER_FIRST", if self.unfinished_first().is_some() { "unfinished" } else { "done" });
+        // Python would write its standard output at its exit, after the last error.
+        if !command.get_envs().any(|(name, _)| name == UNBUFFERED) {
+            command.env(UNBUFFERED, "1");
+        }
         let junit = output.with_extension("xml");
         command.env("WHITEWATER_JUNIT", &junit);
         let cued_seed = cluster.activity.later_seed.get().or(cluster.activity.branch_seed.get());

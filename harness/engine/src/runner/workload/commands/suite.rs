@@ -1,13 +1,12 @@
 //! Judges the tests that a command reports, and the errors that are expected under faults.
 
 use super::{
-    State,
-    closing::{Body, UsualEnd},
-    console,
+    State, console,
     ending::Finished,
     errors::{self, Error, Judgement},
     junit::{self, Results, TestCase},
     process::{CommandOutput, Started},
+    script::Endings,
     usual::UsualTests,
 };
 use crate::{
@@ -47,7 +46,7 @@ pub(super) struct Suites {
     unfinished: BTreeSet<String>,
     /// By the command, and by its node if it runs on one.
     usual: BTreeMap<(String, Option<String>), UsualTests>,
-    ends: BTreeMap<String, UsualEnd>,
+    pub endings: BTreeMap<String, Endings>,
 }
 
 impl Suites {
@@ -140,6 +139,9 @@ impl Started<'_> {
             finished.failure = Some(("a test failed".to_owned(), EndFacts::new(Manner::Exit, [])));
             finished.excuse(Rule::Expected);
         }
+        if finished.completion.outcome == Outcome::Ok {
+            findings.doubt = findings.doubt.or(self.note_ending(&output.text));
+        }
         let State { suites, tries, .. } = &mut *lock(&self.runner.state);
         if let Some(doubt) = findings.doubt {
             suites.undecided.entry(self.name.clone()).or_insert(doubt);
@@ -152,7 +154,6 @@ impl Started<'_> {
             }
         }
         if finished.completion.outcome == Outcome::Ok {
-            suites.ends.insert(self.name.clone(), UsualEnd::of(&output.text));
             let node = self.place.is_on_node.then(|| self.node.to_owned());
             if let Some(lack) = suites.usual.entry((self.name.clone(), node)).or_default().compare(&tests, &output.text)
             {
@@ -179,7 +180,7 @@ impl Started<'_> {
             return errors::beside_tests(&output.text);
         }
         let Some(tests) = console::failed_tests(&output.text).filter(|_| failures == 0) else {
-            return self.errors_of_script(&output.text, findings);
+            return self.errors_of_script(&output.text, &mut findings.doubt);
         };
         *findings = self.findings(&tests);
         if tests.is_empty() || !output.is_whole {
@@ -194,33 +195,6 @@ impl Started<'_> {
             return errors::in_output(&output.text);
         }
         errors::beside_tests(&output.text)
-    }
-
-    /// Returns the errors of a command without tests. Its last one may come before some lines that it always prints.
-    fn errors_of_script(&self, output: &str, findings: &mut Findings) -> Vec<Error> {
-        let all = errors::in_output(output);
-        let are_expected = |errors: &[Error]| errors.iter().all(|error| self.expects(error));
-        if are_expected(&all) || !all.split_last().is_some_and(|(_, earlier)| are_expected(earlier)) {
-            return all;
-        }
-        let Body { lines, changed } = self.body(output);
-        let earlier = errors::in_output(&lines.join("\n"));
-        if lines.is_empty() || (changed.is_some() && !are_expected(&earlier)) {
-            return all;
-        }
-        if let Some(line) = changed {
-            findings.doubt = Some(format!(
-                "{} failed, and printed `{line}` after an expected error; if that line is a failure, begin it with \
-                 `FAIL: `, and otherwise print the error last",
-                self.name
-            ));
-        }
-        earlier
-    }
-
-    pub(super) fn body(&self, output: &str) -> Body {
-        let (state, none) = (lock(&self.runner.state), UsualEnd::default());
-        state.suites.ends.get(&self.name).unwrap_or(&none).body(output, |line| self.is_listed(line))
     }
 
     /// The files stay in the run's folder if they have more than the verdict shows.
@@ -280,11 +254,11 @@ impl Started<'_> {
         findings
     }
 
-    fn expects(&self, error: &Error) -> bool {
+    pub(super) fn expects(&self, error: &Error) -> bool {
         self.may_have_errors() && error.lines().any(|line| self.is_listed(line))
     }
 
-    fn is_listed(&self, line: &str) -> bool {
+    pub(super) fn is_listed(&self, line: &str) -> bool {
         self.runner.cluster.system().spec().expected_errors.iter().any(|pattern| pattern.occurs_in(line))
     }
 

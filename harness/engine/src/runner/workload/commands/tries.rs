@@ -124,7 +124,7 @@ impl Started<'_> {
             finished.excuse(Rule::Retried);
         }
         let is_expected = finished.failure.as_ref().is_some_and(|(_, facts)| facts.is_expected());
-        let last_words = if is_expected { &self.body(&last_words.join("\n")).lines } else { last_words };
+        let last_words = if is_expected { &self.up_to_error(last_words) } else { last_words };
         let mut state = lock(&self.runner.state);
         let (status, facts) = match &mut finished.failure {
             Some(failure) if finished.completion.outcome != Outcome::Ok => failure,

@@ -7,7 +7,7 @@ mod python;
 mod rust;
 
 use super::junit::{Failure, TestCase};
-use crate::{mask::plain, pattern::matches};
+use crate::{crash, mask::plain, pattern::matches};
 
 /// The messages of failed checks. A later error, as in a clean-up, must not hide one.
 const ASSERTIONS: [&str; 7] = [
@@ -126,6 +126,15 @@ pub(super) fn in_output(output: &str) -> Vec<Error> {
     errors.extend(lines.iter().filter(|line| is_among(&FAILED_CHECKS, line.trim())).map(|line| Error::new(line)));
     errors.extend(last.unwrap_or_else(|| vec![Error::new("")]));
     errors
+}
+
+/// Returns whether an output has an error with this property, and after it only plain text that names no failure.
+pub(super) fn ends_with_text_after(output: &str, holds: impl Fn(&Error) -> bool) -> bool {
+    let entries = entries(&lines_of(output));
+    let is_failure =
+        |entry: &Entry| entry.form != Form::Text || entry.errors.iter().any(|it| crash::names_failure(&it.summary));
+    let last = entries.iter().rfind(|entry| is_failure(entry) || entry.errors.iter().all(&holds));
+    last.is_some_and(|entry| entry.errors.iter().all(&holds))
 }
 
 /// Returns the errors that a command has had besides those of its tests. A test runner ends with a summary, and with no report
