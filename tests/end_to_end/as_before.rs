@@ -369,11 +369,13 @@ node = { command = ['sh', '-c', 'mkdir /tmp/{name} || : >/tmp/again; exec sleep 
         let driver = format!("trap 'echo {last}' EXIT; [ ! -e /tmp/again ] || {{ echo busy; {failure}; exit 1; }}");
         (machine(description, &[("serial_driver_a", &driver)]), "--rate 5")
     };
-    let last = "the lock is released";
+    let last = "removing the lock";
     simulate(service("rm /tmp/again", last), 1, 0);
     assert!(simulate(service(":", last), 1, 3).contains("for recovery: busy"));
     assert!(simulate(service("rm /tmp/again; echo a loss", last), 1, 1).contains("an unexpected error: a loss"));
-    assert!(simulate(service("rm /tmp/again", "lost $? rows"), 1, 2).contains("print the error last"));
+    for last in ["done with $? bad rows", "connected"] {
+        assert!(simulate(service("rm /tmp/again", last), 1, 2).contains("print the error last"));
+    }
 }
 
 #[test]
@@ -382,9 +384,8 @@ fn the_success_of_a_last_check_shows_which_lines_it_always_prints() {
     let service = |failure: &str| {
         let description = "commands.expected = ['busy']
 node = { command = ['sh', '-c', 'mkdir /tmp/{name} || : >/tmp/again; exec sleep 999'], ready = ['true'] }";
-        let check = format!(
-            "trap 'echo the lock is released' EXIT; [ ! -e /tmp/again ] || {{ echo busy; {failure}; exit 1; }}"
-        );
+        let check =
+            format!("trap 'echo removing the lock' EXIT; [ ! -e /tmp/again ] || {{ echo busy; {failure}; exit 1; }}");
         (machine(description, &[("serial_driver_a", ""), ("eventually_a", &check)]), "--rate 2")
     };
     simulate(service("rm /tmp/again"), 1, 0);

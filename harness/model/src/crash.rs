@@ -45,6 +45,8 @@ const ERRORS: &str = "fatal panic crit error exception fail cannot could unable 
 /// Words with which a check describes wrong data.
 pub(crate) const COMPLAINTS: &str =
     "lost gone missing wrong bad stale twice duplicate duplicates differ differs should expected no not never";
+/// Words with which a script goes on after any result.
+const FURTHER_STEPS: &str = "cleaning removing deleting finished done took details";
 /// The words with which a script announces its cleanup or its end, whatever its result.
 const CLOSING_WORDS: &str = "clean cleaned cleaning cleanup up teardown done finished exiting";
 
@@ -159,6 +161,12 @@ pub fn is_closing(line: &str) -> bool {
     let mut words = line.split(|letter: char| !letter.is_alphanumeric()).filter(|word| !word.is_empty()).peekable();
     let is_usual = |word: &str| CLOSING_WORDS.split(' ').any(|usual| usual.eq_ignore_ascii_case(word));
     words.peek().is_some() && words.all(is_usual)
+}
+
+/// Returns whether a line has a word for a step that follows any result, such as `Removing /tmp/a`.
+#[doc(hidden)]
+pub fn may_be_closing(line: &str) -> bool {
+    has_word(FURTHER_STEPS, line)
 }
 
 /// Returns whether a line has a word for an error or for wrong data.

@@ -8,12 +8,10 @@ use crate::{
 
 /// Words that follow the number of failed checks in a summary.
 const COUNTED: [&str; 7] = ["fail", "error", "wrong", "bad", "problem", "mismatch", "violation"];
-/// Words with which a script goes on after any result.
-const FURTHER_STEPS: &str = "cleaning removing deleting finished done took details";
 
 /// Returns whether the line before the last one is needed to tell the failure from others.
 pub(in crate::verdict) fn says_less(last: &str, before: &str) -> bool {
-    let is_harmless = !names_failure(last) && (names_failure(before) || has_word(FURTHER_STEPS, last));
+    let is_harmless = !names_failure(last) && (names_failure(before) || crash::may_be_closing(last));
     let is_general = own_words(&masked(last)) == 0 || is_summary(last) || crash::is_closing(last) || is_harmless;
     is_general && (is_telling(&masked(before)) || has_word(COMPLAINTS, before))
 }

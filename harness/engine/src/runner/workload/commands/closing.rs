@@ -19,8 +19,8 @@ struct UsualLine {
 /// The output of a failed command, without its closing lines.
 pub(super) struct Body {
     pub lines: Vec<String>,
-    /// A closing line with a value that no success has had. That may be a number of failures.
-    pub changed: Option<String>,
+    /// A closing line that may count failures, or may show that the command went on after its error, and failed later.
+    pub unclear: Option<String>,
 }
 
 impl UsualLine {
@@ -52,12 +52,12 @@ impl UsualEnd {
 
     /// A success may have handled an expected error, so no line that `is_listed` is a closing one.
     pub fn body(&self, output: &str, is_listed: impl Fn(&str) -> bool) -> Body {
-        let (mut body, mut usual) = (Body { lines: lines_of(output), changed: None }, self.0.iter());
+        let (mut body, mut usual) = (Body { lines: lines_of(output), unclear: None }, self.0.iter());
         while let Some(line) = body.lines.last().filter(|line| !is_listed(line)) {
             if !line.is_empty() {
                 match usual.next().filter(|usual| usual.masked == masked(line)) {
-                    Some(usual) if usual.has_words_of(line) => {}
-                    Some(_) => body.changed = Some(line.clone()),
+                    Some(usual) if usual.has_words_of(line) && crash::may_be_closing(line) => {}
+                    Some(_) => body.unclear = Some(line.clone()),
                     None if crash::is_closing(line) => {}
                     None => break,
                 }
@@ -76,16 +76,18 @@ mod tests {
     fn only_lines_that_successes_have_too_are_removed() {
         let mut usual = UsualEnd::default();
         for time in [5, 7, 7] {
-            usual.note_success(&format!("refused\nwrote 3 rows in {time} ms\n\nthe lock is released\n"));
+            usual.note_success(&format!("refused\ndone with 3 rows in {time} ms\n\nremoving the lock\n"));
         }
         let body = |output: &str| {
-            let Body { lines, changed } = usual.body(output, |line| line == "refused");
-            (lines.join("|"), changed)
+            let Body { lines, unclear } = usual.body(output, |line| line == "refused");
+            (lines.join("|"), unclear)
         };
-        assert_eq!(body("refused\nwrote 3 rows in 9 ms\nthe lock is released\n"), ("refused".to_owned(), None));
-        assert_eq!(body("refused\nlost a row\nthe lock is released\n"), ("refused|lost a row".to_owned(), None));
+        assert_eq!(body("refused\ndone with 3 rows in 9 ms\nremoving the lock\n"), ("refused".to_owned(), None));
+        assert_eq!(body("refused\nlost a row\nremoving the lock\n"), ("refused|lost a row".to_owned(), None));
         assert_eq!(body("refused\nCleaning up...\n"), ("refused".to_owned(), None));
-        let changed = Some("wrote 0 rows in 7 ms".to_owned());
-        assert_eq!(body("refused\nwrote 0 rows in 7 ms\nthe lock is released"), ("refused".to_owned(), changed));
+        let unclear = Some("done with 0 rows in 7 ms".to_owned());
+        assert_eq!(body("refused\ndone with 0 rows in 7 ms\nremoving the lock"), ("refused".to_owned(), unclear));
+        usual.note_success("connected");
+        assert_eq!(usual.body("refused\nconnected", |line| line == "refused").unclear.as_deref(), Some("connected"));
     }
 }

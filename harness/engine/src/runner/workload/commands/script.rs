@@ -26,10 +26,10 @@ impl Started<'_> {
         if self.expects(last) || !self.are_expected(earlier) {
             return all;
         }
-        let Body { lines, changed } = self.body(output);
+        let Body { lines, unclear } = self.body(output);
         let before_closing = errors::in_output(&lines.join("\n"));
         if self.are_expected(&before_closing) {
-            if let Some(line) = changed {
+            if let Some(line) = unclear {
                 *doubt = Some(self.doubt_about(&line));
             }
             return before_closing;
@@ -39,7 +39,7 @@ impl Started<'_> {
             self.with_endings(|endings| endings.open.push((self.begun, output.to_owned())));
             return Vec::new();
         }
-        if lines.is_empty() || changed.is_some() { all } else { before_closing }
+        if lines.is_empty() || unclear.is_some() { all } else { before_closing }
     }
 
     /// Notes the output of a success. Returns a sentence if it does not explain each open failure.
@@ -49,9 +49,9 @@ impl Started<'_> {
             mem::take(&mut endings.open)
         });
         for (_, output) in open {
-            let Body { lines, changed } = self.body(&output);
+            let Body { lines, unclear } = self.body(&output);
             let unexpected = errors::in_output(&lines.join("\n")).into_iter().find(|error| !self.expects(error));
-            if let Some(line) = unexpected.map(|error| error.summary).or(changed) {
+            if let Some(line) = unexpected.map(|error| error.summary).or(unclear) {
                 return Some(self.doubt_about(&line));
             }
         }
