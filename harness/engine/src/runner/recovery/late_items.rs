@@ -10,7 +10,11 @@ use crate::{
     test::Ability,
     verdict::{Retry, RetryOutcome},
 };
-use std::{collections::BTreeSet, ops::Range, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::Range,
+    time::Duration,
+};
 
 /// A test is suspect if its clients have waited for this part of the time for recovery after its end.
 const WAIT_PARTS: u64 = 2;
@@ -39,30 +43,32 @@ pub(super) fn judge(history: &[Operation], phases: &[Range<u64>], recovery: u64)
     retry
 }
 
-/// All queues count together, because they may share a limit on their rate.
+/// All queues count together, because they may share a limit on their rate. An empty answer counts only if its own queue
+/// gives an item later, because the clients also wait at queues that are rightly empty.
 fn last_item(history: &[Operation], phase: &Range<u64>, recovery: u64) -> LastItem {
     let accepted = history.iter().filter(|it| PUTS.contains(&&*it.f) && it.outcome == Outcome::Ok);
     let mut undelivered = BTreeSet::from_iter(accepted.map(|put| (put.input[0].to_string(), item(&put.input[1]))));
     for ack in history.iter().filter(|it| it.f == "ack" && it.outcome != Outcome::Fail && it.call_time < phase.start) {
         undelivered.remove(&(ack.input[0].to_string(), item(&ack.input[1])));
     }
-    let (mut last, mut silence) = (LastItem::default(), 0);
+    let (mut last, mut silences) = (LastItem::default(), BTreeMap::<String, u64>::new());
     let (mut deadline, mut last_empty) = (phase.start + recovery, None);
     for take in history.iter().filter(|it| is_take(it) && it.call_time < phase.end) {
-        let is_in_phase = take.call_time >= phase.start;
+        let (queue, is_in_phase) = (take.input[0].to_string(), take.call_time >= phase.start);
         if is_delivery(take) {
             last_empty = None;
             // A job of the workload comes again unless it was acknowledged.
             let is_done = is_in_phase || take.f != "take";
-            let is_new = is_done && undelivered.remove(&(take.input[0].to_string(), item(&take.output[1])));
+            let is_new = is_done && undelivered.remove(&(queue.clone(), item(&take.output[1])));
             if is_new && is_in_phase {
-                last = LastItem { took: take.call_time - phase.start, silence };
+                last.took = take.call_time - phase.start;
+                last.silence += silences.remove(&queue).unwrap_or_default();
             }
         } else if take.outcome == Outcome::Info {
             // It may have taken an item, which the queue now hides.
             deadline = deadline.max(take.last_time() + recovery);
         } else if let Some(since) = last_empty.replace(take.call_time) {
-            silence += take.call_time.saturating_sub(deadline.max(since));
+            *silences.entry(queue).or_default() += take.call_time.saturating_sub(deadline.max(since));
         }
     }
     last
@@ -98,5 +104,14 @@ mod tests {
             take.outcome = Outcome::Info;
         }
         assert_eq!(judged(&slow).outcome, RetryOutcome::Worked, "a request may have hidden an item");
+    }
+
+    #[test]
+    fn the_time_at_an_empty_queue_makes_no_other_one_late() {
+        let mut history = history(15, 20);
+        for take in history.iter_mut().filter(|take| is_take(take) && !is_delivery(take)) {
+            take.input = json!(["k2", null]).into();
+        }
+        assert_eq!(judge(&history, &[PHASE], RECOVERY).outcome, RetryOutcome::Worked);
     }
 }
