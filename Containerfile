@@ -1,6 +1,6 @@
 # An image with the program `whitewater`, and with Python for the tutorial. See docs/guides/containers.md.
 # BASE needs the glibc of BUILDER, or a later one.
-ARG BUILDER=docker.io/library/rust:1.95-bookworm
+ARG BUILDER=docker.io/library/rust:1.100-bookworm
 ARG BASE=docker.io/library/debian:bookworm-slim
 
 FROM $BUILDER AS build

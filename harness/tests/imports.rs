@@ -392,7 +392,7 @@ fn identities() -> Vec<(String, PathBuf)> {
         let name = name.and_then(|(_, rest)| rest.trim_start().strip_prefix('"')?.split('"').next());
         if let Some(name) = name {
             identities.push((format!("\"{name}\""), home.clone()));
-            identities.push((name.to_uppercase().replace('-', "_"), home.clone()));
+            identities.push((name.to_uppercase().replace('-', "_"), home));
         }
     }
     identities

@@ -106,7 +106,7 @@ mod armed {
     /// Counts a passing of the armed point. Returns whether it is the one at which the process ends. If several threads
     /// pass at the same time, this is true for only one of them.
     fn is_over(passings: &AtomicU32) -> bool {
-        passings.fetch_update(Ordering::SeqCst, Ordering::SeqCst, |left| left.checked_sub(1)) == Ok(1)
+        passings.try_update(Ordering::SeqCst, Ordering::SeqCst, |left| left.checked_sub(1)) == Ok(1)
     }
 
     /// Ends the process by SIGKILL, after writing the reason to standard error.

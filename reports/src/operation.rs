@@ -95,7 +95,7 @@ pub struct Sentence<'a> {
 impl<'a> Sentence<'a> {
     pub fn new(operation: &'a Operation) -> Sentence<'a> {
         let input = &*operation.input;
-        let output = Some(&*operation.output).filter(|_| operation.outcome == Outcome::Ok);
+        let output = (operation.outcome == Outcome::Ok).then_some(&*operation.output);
         let f = operation.f.as_str();
         if is_transaction(input) {
             let done = output.filter(|output| is_transaction(output));
@@ -116,7 +116,7 @@ impl<'a> Sentence<'a> {
         let result = result.filter(|result| *result != argument || f == "read");
         let argument = match argument.as_array().map(Vec::as_slice) {
             Some([old, new]) if is_cas => Some(format!("{} → {}", plain(old), plain(new))),
-            _ => Some(plain(argument)).filter(|_| !argument.is_null()),
+            _ => (!argument.is_null()).then_some(plain(argument)),
         };
         let result = result.map(|result| format!("→ {}", plain(result)));
         let found = operation.found.as_ref().map(|found| format!("met {}", plain(found)));

@@ -322,7 +322,7 @@ impl Operation {
             EventType::Fail => Outcome::Fail,
             EventType::Info | EventType::Invoke => Outcome::Info,
         };
-        self.ret = Some(index).filter(|_| self.outcome != Outcome::Info);
+        self.ret = (self.outcome != Outcome::Info).then_some(index);
         self.end_time = Some(event.time);
         (self.output, self.error, self.found) = (event.value, event.error, event.found);
         self.node = event.node.or_else(|| self.node.take());

@@ -79,12 +79,12 @@ impl Object for Counter {
                     None => Err("completed without a whole number".into()),
                 },
             },
-            "add" | "increment" => Ok(Some(CounterOp::Add(amount()?)).filter(|_| call.may_count())),
-            "decrement" => Ok(Some(CounterOp::Add(negative()?)).filter(|_| call.may_count())),
+            "add" | "increment" => Ok(call.may_count().then_some(CounterOp::Add(amount()?))),
+            "decrement" => Ok(call.may_count().then_some(CounterOp::Add(negative()?))),
             "add-and-get" => {
                 let delta = amount()?;
                 if !call.is_ok() {
-                    return Ok(Some(CounterOp::Add(delta)).filter(|_| call.may_count()));
+                    return Ok(call.may_count().then_some(CounterOp::Add(delta)));
                 }
                 let sum = match call.answered()?.as_array().map(Vec::as_slice) {
                     Some([added, sum]) if added.as_i64() == Some(delta) => sum.as_i64(),

@@ -70,8 +70,8 @@ impl Object for Text {
     fn op(&mut self, call: &Call) -> Result<Option<TextOp>, String> {
         let number = |value| text(value).map(|text| self.texts.number(text));
         match call.f {
-            "put" => Ok(Some(TextOp::Put(number(call.argument)?)).filter(|_| call.may_count())),
-            "append" => Ok(Some(TextOp::Append(number(call.argument)?)).filter(|_| call.may_count())),
+            "put" => Ok(call.may_count().then_some(TextOp::Put(number(call.argument)?))),
+            "append" => Ok(call.may_count().then_some(TextOp::Append(number(call.argument)?))),
             "get" if call.is_ok() => {
                 let seen = number(call.answered()?)?;
                 self.seen.insert(self.texts.get(seen));

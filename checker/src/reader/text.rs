@@ -195,7 +195,7 @@ impl Text {
 
     fn decode_utf16(&mut self, whole: usize, is_big: bool) -> io::Result<usize> {
         let unit = if is_big { u16::from_be_bytes } else { u16::from_le_bytes };
-        let mut units: Vec<u16> = self.undecoded[..whole].chunks_exact(2).map(|two| unit([two[0], two[1]])).collect();
+        let mut units: Vec<u16> = self.undecoded[..whole].as_chunks::<2>().0.iter().map(|two| unit(*two)).collect();
         // Two surrogates form one character, so do not separate them.
         if !self.is_end && units.last().is_some_and(|last| (0xD800..0xDC00).contains(last)) {
             units.pop();

@@ -170,7 +170,7 @@ fn usual<'a>(
             match member {
                 Some(Member::Index) => index = Said::new(number),
                 Some(Member::Time) => time = Said::new(number),
-                _ => process = Some(Process::Client(number)).filter(|_| number < NAMED),
+                _ => process = (number < NAMED).then_some(Process::Client(number)),
             }
             at = end;
             continue;

@@ -54,7 +54,7 @@ impl Said {
 
     /// Returns the number; `None` if it is missing.
     pub fn number(self) -> Option<u64> {
-        Some(self.0).filter(|_| self != Said::NOT)
+        (self != Said::NOT).then_some(self.0)
     }
 }
 

@@ -161,7 +161,7 @@ impl Sums {
         let mut at = self.0.len() - 1 - place;
         while at < self.0.len() {
             self.0[at] += 1;
-            at += at & at.wrapping_neg();
+            at += at.isolate_lowest_one();
         }
     }
 

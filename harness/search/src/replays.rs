@@ -5,7 +5,7 @@ use crate::{
     simulation::Variation,
     store::RunDir,
 };
-use std::{convert::Infallible, fs, io, path::Path};
+use std::{fs, io, path::Path};
 
 pub struct Replays {
     pub series: Series,
@@ -67,9 +67,9 @@ struct Batch<'a> {
 }
 
 impl Strategy for Batch<'_> {
-    type Error = Infallible;
+    type Error = !;
 
-    fn propose(&mut self) -> Result<Option<Proposal>, Infallible> {
+    fn propose(&mut self) -> Result<Option<Proposal>, !> {
         Ok(self.proposals.next())
     }
 
@@ -77,7 +77,7 @@ impl Strategy for Batch<'_> {
         self.variation.clone()
     }
 
-    fn observe(&mut self, proposal: &Proposal, outcome: &Outcome) -> Result<(), Infallible> {
+    fn observe(&mut self, proposal: &Proposal, outcome: &Outcome) -> Result<(), !> {
         self.ended.push(Replay { proposal: proposal.clone(), outcome: outcome.clone() });
         Ok(())
     }

@@ -14,7 +14,6 @@ use crate::{
 };
 use std::{
     collections::BTreeSet,
-    convert::Infallible,
     io,
     net::IpAddr,
     sync::{
@@ -213,13 +212,13 @@ impl Database {
 }
 
 impl Auditor for Database {
-    fn accompany_load(self: Arc<Self>, start: Instant) -> BoxFuture<'static, Infallible> {
+    fn accompany_load(self: Arc<Self>, start: Instant) -> BoxFuture<'static, !> {
         self.journal().start = Some(start);
         self.is_under_load.store(true, Relaxed);
         Box::pin(async move { maintenance::run(&self).await })
     }
 
-    fn accompany_recovery(self: Arc<Self>) -> BoxFuture<'static, Infallible> {
+    fn accompany_recovery(self: Arc<Self>) -> BoxFuture<'static, !> {
         self.is_under_load.store(false, Relaxed);
         Box::pin(async move { maintenance::commit_orphans(&self).await })
     }

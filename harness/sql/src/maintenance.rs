@@ -6,7 +6,7 @@ use crate::{
     template::fill_with, transaction::NAME_PREFIX,
 };
 use rand::{RngExt, seq::IndexedRandom};
-use std::{convert::Infallible, future::pending, ops::Range, sync::Arc, time::Duration};
+use std::{future::pending, ops::Range, sync::Arc, time::Duration};
 use tokio::time::{Instant, sleep};
 use whitewater_model::{lock, seed, store::Sender};
 
@@ -25,7 +25,7 @@ const REPEAT_TIME: Duration = Duration::from_secs(1);
 /// The time between two searches for prepared transactions. Their locks block the clients meanwhile.
 const ORPHAN_PAUSE: Duration = Duration::from_millis(250);
 
-pub(crate) async fn run(database: &Arc<Database>) -> Infallible {
+pub(crate) async fn run(database: &Arc<Database>) -> ! {
     tokio::select! {
         biased;
         never = run_jobs(database) => never,
@@ -35,7 +35,7 @@ pub(crate) async fn run(database: &Arc<Database>) -> Infallible {
 }
 
 /// An audit comes before the next job, which could repair the damage.
-async fn run_jobs(database: &Arc<Database>) -> Infallible {
+async fn run_jobs(database: &Arc<Database>) -> ! {
     let jobs = database.selection().parts(|entry| entry.job.as_ref());
     let mut worker = Worker::new(database, "jobs");
     let mut auditor = audit::Sessions::default();
@@ -57,7 +57,7 @@ pub(crate) async fn run_job(session: &mut Session, entry: &Entry) -> Result<(), 
     session.query_all(entry.job.as_deref().unwrap_or_default()).await
 }
 
-async fn run_batches(database: &Arc<Database>) -> Infallible {
+async fn run_batches(database: &Arc<Database>) -> ! {
     let batches = database.selection().parts(|entry| entry.batch.as_ref());
     let rows = database.selection().filler_rows();
     let mut worker = Worker::new(database, "batches");
@@ -138,9 +138,9 @@ impl<'a> Worker<'a> {
 }
 
 /// Commits the prepared transactions whose clients have given up, as a coordinator does. Their outcomes are unknown.
-pub(crate) async fn commit_orphans(database: &Arc<Database>) -> Infallible {
+pub(crate) async fn commit_orphans(database: &Arc<Database>) -> ! {
     if database.selection().0.iter().filter_map(|entry| entry.frame.as_ref()).all(|frame| frame.prepare.is_empty()) {
-        return pending().await;
+        pending::<!>().await;
     }
     loop {
         sleep(ORPHAN_PAUSE).await;

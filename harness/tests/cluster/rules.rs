@@ -252,7 +252,7 @@ async fn a_connection_gets_one_corrupted_message_and_a_checksum_tells_which() {
         drop(sender);
         let arrived = until_closed(&mut receiver).await;
         // Each frame has 12 bytes: 8 bytes of header and a number of 4 bytes.
-        let rejected = arrived.chunks_exact(12).enumerate().filter(|(number, message)| {
+        let rejected = arrived.as_chunks::<12>().0.iter().enumerate().filter(|(number, message)| {
             assert_eq!(message[..4], 4u32.to_le_bytes(), "the length is true");
             let is_whole = crc32c::crc32c(&message[8..]).to_le_bytes() == message[4..8];
             assert!(!is_whole || message[8..] == (*number as u32).to_le_bytes());

@@ -10,10 +10,11 @@ use super::{
     watch::{self, Reached},
 };
 use fuser::{
-    BackgroundSession, BsdFileFlags, Config, Errno, FileAttr, FileHandle, FileType, Filesystem, FopenFlags, Generation,
-    INodeNo, InitFlags, IoctlFlags, KernelConfig, LockOwner, MountOption, OpenFlags, Owner, RenameFlags, ReplyAttr,
-    ReplyCreate, ReplyData, ReplyDirectory, ReplyEmpty, ReplyEntry, ReplyIoctl, ReplyLseek, ReplyOpen, ReplyStatfs,
-    ReplyWrite, ReplyXattr, Request, TimeOrNow, WriteFlags,
+    BackgroundSession, Config, Errno, FallocateFlags, FileAttr, FileHandle, FileType, Filesystem, FopenFlags,
+    Generation, INodeNo, InitFlags, IoctlFlags, KernelConfig, LockOwner, Mode, MountOption, OpenFlags, Owner,
+    RenameFlags, ReplyAttr, ReplyCreate, ReplyData, ReplyDirectory, ReplyEmpty, ReplyEntry, ReplyIoctl, ReplyLseek,
+    ReplyOpen, ReplyStatfs, ReplyWrite, ReplyXattr, Request, SecurityContext, SetAttr, TimeOrNow, WriteFlags,
+    XattrFlags,
 };
 use nix::{errno::Errno as Error, libc, sys::statvfs::statvfs, unistd::Whence};
 use std::{
@@ -105,6 +106,8 @@ impl Filesystem for Server {
     fn init(&mut self, _: &Request, config: &mut KernelConfig) -> io::Result<()> {
         // Without this, the kernel asks for the attribute `security.capability` before each write.
         let _slower = config.add_capabilities(InitFlags::FUSE_HANDLE_KILLPRIV_V2);
+        // With this, a direct write that a full disk cuts short would fail with EIO.
+        config.remove_capabilities(InitFlags::FUSE_ASYNC_DIO);
         Ok(())
     }
 
@@ -124,25 +127,16 @@ impl Filesystem for Server {
         &self,
         request: &Request,
         ino: INodeNo,
-        mode: Option<u32>,
-        uid: Option<u32>,
-        gid: Option<u32>,
-        size: Option<u64>,
-        atime: Option<TimeOrNow>,
-        mtime: Option<TimeOrNow>,
-        _: Option<SystemTime>,
+        changes: SetAttr,
         _: Option<FileHandle>,
-        _: Option<SystemTime>,
-        _: Option<SystemTime>,
-        _: Option<SystemTime>,
-        _: Option<BsdFileFlags>,
         _: bool,
         reply: ReplyAttr,
     ) {
+        let SetAttr { mode, uid, gid, size, atime, mtime, .. } = changes;
         let shortens = size.is_some_and(|size| self.0.metadata(ino.0).is_ok_and(|file| size < file.length));
         let reached = shortens.then(|| self.count(request, FileCall::Truncate, ino, None)).flatten();
         let change = move |metadata: &mut Metadata| {
-            metadata.mode = mode.map_or(metadata.mode, |mode| metadata.file_type() | mode & 0o7777);
+            metadata.mode = mode.map_or(metadata.mode, |mode| metadata.file_type() | permissions(mode));
             metadata.user = uid.unwrap_or(metadata.user);
             metadata.group = gid.unwrap_or(metadata.group);
             metadata.accessed = atime.map_or(metadata.accessed, time);
@@ -163,12 +157,15 @@ impl Filesystem for Server {
         _: &Request,
         parent: INodeNo,
         name: &OsStr,
-        mode: u32,
-        _: u32,
+        kind: FileType,
+        mode: Mode,
+        _: Mode,
         rdev: u32,
         owner: Owner,
+        _: &[SecurityContext<'_>],
         reply: ReplyEntry,
     ) {
+        let mode = type_bits(kind) | permissions(mode);
         let metadata = Metadata { device: rdev, ..Metadata::new(mode, owner.uid, owner.gid) };
         entry(reply, self.0.make(parent.0, name, metadata));
     }
@@ -178,12 +175,13 @@ impl Filesystem for Server {
         request: &Request,
         parent: INodeNo,
         name: &OsStr,
-        mode: u32,
-        _: u32,
+        mode: Mode,
+        _: Mode,
         owner: Owner,
+        _: &[SecurityContext<'_>],
         reply: ReplyEntry,
     ) {
-        let metadata = Metadata::new(libc::S_IFDIR | mode & 0o7777, owner.uid, owner.gid);
+        let metadata = Metadata::new(libc::S_IFDIR | permissions(mode), owner.uid, owner.gid);
         let (reached, name) = (self.count(request, FileCall::Create, parent, Some(name)), name.to_owned());
         self.serve(reached, (entry, reply), move |volume| volume.make(parent.0, &name, metadata));
     }
@@ -197,7 +195,16 @@ impl Filesystem for Server {
         self.unlink(request, parent, name, reply);
     }
 
-    fn symlink(&self, _: &Request, parent: INodeNo, name: &OsStr, target: &Path, owner: Owner, reply: ReplyEntry) {
+    fn symlink(
+        &self,
+        _: &Request,
+        parent: INodeNo,
+        name: &OsStr,
+        target: &Path,
+        owner: Owner,
+        _: &[SecurityContext<'_>],
+        reply: ReplyEntry,
+    ) {
         let metadata = Metadata::new(libc::S_IFLNK | 0o777, owner.uid, owner.gid);
         entry(reply, self.0.make_link(parent.0, name, metadata, target));
     }
@@ -253,14 +260,15 @@ impl Filesystem for Server {
         request: &Request,
         parent: INodeNo,
         name: &OsStr,
-        mode: u32,
-        _: u32,
-        _: i32,
+        mode: Mode,
+        _: Mode,
+        _: OpenFlags,
         _: bool,
         owner: Owner,
+        _: &[SecurityContext<'_>],
         reply: ReplyCreate,
     ) {
-        let metadata = Metadata::new(libc::S_IFREG | mode & 0o7777, owner.uid, owner.gid);
+        let metadata = Metadata::new(libc::S_IFREG | permissions(mode), owner.uid, owner.gid);
         let (reached, name) = (self.count(request, FileCall::Create, parent, Some(name)), name.to_owned());
         self.serve(reached, (created, reply), move |volume| volume.make(parent.0, &name, metadata));
     }
@@ -269,14 +277,15 @@ impl Filesystem for Server {
         &self,
         _: &Request,
         parent: INodeNo,
-        mode: u32,
-        _: u32,
-        _: i32,
+        mode: Mode,
+        _: Mode,
+        _: OpenFlags,
         _: bool,
         owner: Owner,
+        _: &[SecurityContext<'_>],
         reply: ReplyCreate,
     ) {
-        let metadata = Metadata::new(libc::S_IFREG | mode & 0o7777, owner.uid, owner.gid);
+        let metadata = Metadata::new(libc::S_IFREG | permissions(mode), owner.uid, owner.gid);
         // The kernel takes one link away.
         created(reply, self.0.make_unnamed(parent.0, metadata).map(|file| Metadata { links: 1, ..file }));
     }
@@ -331,19 +340,19 @@ impl Filesystem for Server {
         _: FileHandle,
         offset: u64,
         length: u64,
-        mode: i32,
+        mode: FallocateFlags,
         reply: ReplyEmpty,
     ) {
-        match self.0.allocate(ino.0, offset..offset + length, mode) {
+        match self.0.allocate(ino.0, offset..offset + length, mode.bits()) {
             // The disk below has no holes.
             Err(error @ Error::EOPNOTSUPP) => reply.error(code(self.refuse(request, "fallocate", error))),
             allocated => empty(reply, allocated),
         }
     }
 
-    fn lseek(&self, _: &Request, ino: INodeNo, _: FileHandle, offset: i64, whence: i32, reply: ReplyLseek) {
-        let whence = if whence == libc::SEEK_HOLE { Whence::SeekHole } else { Whence::SeekData };
-        answer!(reply, self.0.seek(ino.0, offset, whence), offset => reply.offset(offset));
+    fn lseek(&self, _: &Request, ino: INodeNo, _: FileHandle, offset: u64, whence: fuser::Whence, reply: ReplyLseek) {
+        let whence = if whence == fuser::Whence::Hole { Whence::SeekHole } else { Whence::SeekData };
+        answer!(reply, self.0.seek(ino.0, offset.cast_signed(), whence), offset => reply.offset(offset.cast_unsigned()));
     }
 
     fn getxattr(&self, _: &Request, ino: INodeNo, name: &OsStr, size: u32, reply: ReplyXattr) {
@@ -354,8 +363,18 @@ impl Filesystem for Server {
         sized(reply, size, self.0.attribute_names(ino.0));
     }
 
-    fn setxattr(&self, _: &Request, ino: INodeNo, name: &OsStr, value: &[u8], flags: i32, _: u32, reply: ReplyEmpty) {
-        empty(reply, self.0.set_attribute(ino.0, name, Some(value), flags));
+    fn setxattr(
+        &self,
+        _: &Request,
+        ino: INodeNo,
+        name: &OsStr,
+        value: &[u8],
+        flags: XattrFlags,
+        _: u32,
+        _: bool,
+        reply: ReplyEmpty,
+    ) {
+        empty(reply, self.0.set_attribute(ino.0, name, Some(value), flags.bits()));
     }
 
     fn removexattr(&self, _: &Request, ino: INodeNo, name: &OsStr, reply: ReplyEmpty) {
@@ -456,6 +475,22 @@ fn time(time: TimeOrNow) -> SystemTime {
     match time {
         TimeOrNow::SpecificTime(time) => time,
         TimeOrNow::Now => SystemTime::now(),
+    }
+}
+
+fn permissions(mode: Mode) -> u32 {
+    mode.bits().into()
+}
+
+fn type_bits(kind: FileType) -> u32 {
+    match kind {
+        FileType::Directory => libc::S_IFDIR,
+        FileType::Symlink => libc::S_IFLNK,
+        FileType::NamedPipe => libc::S_IFIFO,
+        FileType::Socket => libc::S_IFSOCK,
+        FileType::CharDevice => libc::S_IFCHR,
+        FileType::BlockDevice => libc::S_IFBLK,
+        FileType::RegularFile => libc::S_IFREG,
     }
 }
 

@@ -34,7 +34,7 @@ impl Tracer {
         let mut tracer = {
             // If the process was killed, the last line may be incomplete. End it, so that it does not damage the next
             // one.
-            let mut last = [b'\n'];
+            let mut last = *b"\n";
             if file.seek(SeekFrom::End(-1)).is_ok() {
                 file.read_exact(&mut last).map_err(failed)?;
             }
@@ -229,7 +229,7 @@ fn running_hash(previous: u64, entry: &Entry) -> u64 {
         Payload::Noop => fold(hash, &[0]),
         Payload::Command(command) => fold(fold(hash, &[1]), command),
         Payload::Configuration(configuration) => {
-            let bytes = postcard::to_stdvec(configuration).expect("a configuration is plain data");
+            let bytes = postcard::to_vec(configuration).expect("a configuration is plain data");
             fold(fold(hash, &[2]), &bytes)
         }
     }

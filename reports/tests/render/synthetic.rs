@@ -396,7 +396,7 @@ pub fn circle() -> Violation {
         from,
         to,
         by,
-        key: Some("k7".to_owned()).filter(|_| by == Precedence::Rw || by == Precedence::Wr),
+        key: (by == Precedence::Rw || by == Precedence::Wr).then_some("k7".to_owned()),
         because: because.into(),
     };
     Violation {

@@ -177,7 +177,7 @@ impl Connection {
             Phase::SynSent => return,
             _ if header.has(RST) && is_near => {
                 let error = if self.has_fin { Errno::EPIPE } else { Errno::ECONNRESET };
-                return self.end(Some(error).filter(|_| !(self.has_fin && self.is_write_shut)));
+                return self.end((!(self.has_fin && self.is_write_shut)).then_some(error));
             }
             _ if header.has(RST) => return,
             Phase::SynReceived if !answers_syn => return self.resend(),

@@ -62,7 +62,9 @@ impl<'a> Packed<'a> {
 
     pub fn field(&self, name: &str) -> &Packed<'a> {
         self.items()
-            .chunks_exact(2)
+            .as_chunks::<2>()
+            .0
+            .iter()
             .find(|pair| pair[0].bytes() == name.as_bytes())
             .map_or(&Packed::Nil, |pair| &pair[1])
     }

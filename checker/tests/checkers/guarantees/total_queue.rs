@@ -30,14 +30,14 @@ fn history(seed: u64) -> Vec<Operation> {
         let (call, element) = (2 * at, json!(rng.random_range(1..4)));
         let outcome = rng.random_range(0..10);
         let mut it = match rng.random_range(0..10) {
-            0..5 => act("enqueue", element.clone(), Some(element).filter(|_| outcome > 1), call),
+            0..5 => act("enqueue", element.clone(), (outcome > 1).then_some(element), call),
             5..9 => {
                 let answer = if outcome == 9 { Value::Null } else { element };
-                act("dequeue", Value::Null, Some(answer).filter(|_| outcome > 1), call)
+                act("dequeue", Value::Null, (outcome > 1).then_some(answer), call)
             }
             _ => {
                 let elements: Value = (0..rng.random_range(0..4)).map(|_| rng.random_range(1..4)).collect();
-                act("drain", Value::Null, Some(elements).filter(|_| outcome > 1), call)
+                act("drain", Value::Null, (outcome > 1).then_some(elements), call)
             }
         };
         if outcome == 2 {

@@ -3,7 +3,6 @@
 use super::{Cluster, Tail};
 use crate::{net::Post, world::WorldError};
 use std::{
-    convert::Infallible,
     future::pending,
     io::{self, Write},
     time::Duration,
@@ -59,11 +58,11 @@ impl Cluster {
     }
 
     /// Prints the lines that the nodes write to standard error, if the test asks for that.
-    pub(crate) async fn print_logs(&self) -> Infallible {
+    pub(crate) async fn print_logs(&self) -> ! {
         let is_asked = self.post().is_some_and(|post| post.settings().printed.logs);
         let mut logs = Vec::from_iter(self.nodes().iter().map(|node| (node, Tail::from_start(self.outputs(node)))));
         if !is_asked {
-            return pending().await;
+            pending::<!>().await;
         }
         loop {
             for (node, log) in &mut logs {

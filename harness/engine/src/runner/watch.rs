@@ -16,7 +16,6 @@ use crate::{
 use serde_json::json;
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
-    convert::Infallible,
     io,
     panic::{AssertUnwindSafe, catch_unwind},
     sync::{Arc, Mutex},
@@ -233,7 +232,7 @@ impl Sink for FaultLog<'_> {
 }
 
 /// Monitors the workload and the nodes, and reports the progress, for as long as it is polled.
-pub(super) async fn watch(cluster: &Cluster, counts: &Counts, clock: Clock, log: &FaultLog<'_>) -> Infallible {
+pub(super) async fn watch(cluster: &Cluster, counts: &Counts, clock: Clock, log: &FaultLog<'_>) -> ! {
     // The leader and the term. One task requests them and another one reports them, so that a slow node does not delay
     // the reports.
     let leadership = Mutex::new((None, 0));
@@ -244,7 +243,7 @@ pub(super) async fn watch(cluster: &Cluster, counts: &Counts, clock: Clock, log:
     }
 }
 
-async fn flush(log: &FaultLog<'_>) -> Infallible {
+async fn flush(log: &FaultLog<'_>) -> ! {
     let mut ticks = interval(FLUSH_INTERVAL);
     loop {
         ticks.tick().await;
@@ -261,12 +260,7 @@ pub fn role_interval(test: &Test) -> Duration {
     least.clamp(ROLE_INTERVAL, STATUS_INTERVAL)
 }
 
-async fn ask(
-    cluster: &Cluster,
-    leadership: &Mutex<(Option<String>, u64)>,
-    clock: Clock,
-    log: &FaultLog<'_>,
-) -> Infallible {
+async fn ask(cluster: &Cluster, leadership: &Mutex<(Option<String>, u64)>, clock: Clock, log: &FaultLog<'_>) -> ! {
     let watchers = log.watchers;
     let mut roles = (!cluster.profile().has_trace).then(|| RoleRecord::new(log.run));
     let pause = if roles.is_some() { role_interval(cluster.test()) } else { STATUS_INTERVAL };
@@ -305,12 +299,7 @@ async fn ask(
     }
 }
 
-async fn show(
-    counts: &Counts,
-    clock: Clock,
-    log: &FaultLog<'_>,
-    leadership: &Mutex<(Option<String>, u64)>,
-) -> Infallible {
+async fn show(counts: &Counts, clock: Clock, log: &FaultLog<'_>, leadership: &Mutex<(Option<String>, u64)>) -> ! {
     let mut samples = VecDeque::from([(0, 0)]);
     let mut ticks = interval(PROGRESS_INTERVAL);
     // The first tick completes immediately, when there is no progress yet.

@@ -24,7 +24,6 @@ use nix::{
 };
 use simulator::{Debugging, End, Growth, Observations, Probed, Probes, Simulation, UsedFiles, timeline::Recording};
 use std::{
-    convert::Infallible,
     env,
     fs::File,
     io,
@@ -217,7 +216,7 @@ fn test_inside(record: &Record) -> Result<RunSpec, String> {
 }
 
 /// Replaces this process with the packed program, among the packed files. Its simulator is the one that made the run.
-fn continue_unpacked(packed: &RunDir, folder: &File, stop_at_ns: Option<i64>) -> io::Result<Infallible> {
+fn continue_unpacked(packed: &RunDir, folder: &File, stop_at_ns: Option<i64>) -> io::Result<!> {
     pack::enter(packed)?;
     fcntl(folder, FcntlArg::F_SETFD(FdFlag::empty()))?;
     let mut command = Command::new(PROGRAM);

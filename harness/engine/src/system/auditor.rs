@@ -2,15 +2,15 @@
 
 use super::BoxFuture;
 use crate::{checker::Situation, verdict::Gap};
-use std::{convert::Infallible, sync::Arc, time::Instant};
+use std::{sync::Arc, time::Instant};
 
 /// The runner calls the first three methods in their order, and drops each endless future when its phase is over.
 pub trait Auditor: Send + Sync {
     /// Runs maintenance and audits beside a workload that has begun at this time.
-    fn accompany_load(self: Arc<Self>, start: Instant) -> BoxFuture<'static, Infallible>;
+    fn accompany_load(self: Arc<Self>, start: Instant) -> BoxFuture<'static, !>;
 
     /// Ends the work that clients have left open, because it would block the final reads.
-    fn accompany_recovery(self: Arc<Self>) -> BoxFuture<'static, Infallible>;
+    fn accompany_recovery(self: Arc<Self>) -> BoxFuture<'static, !>;
 
     /// Audits these nodes after the final reads. The error says why an audit has not ended.
     fn audit_finally(self: Arc<Self>, nodes: Vec<String>) -> BoxFuture<'static, Result<(), String>>;

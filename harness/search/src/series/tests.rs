@@ -4,7 +4,6 @@ use crate::{
     test::{RunSpec, Test},
 };
 use std::{
-    convert::Infallible,
     fs,
     sync::{
         Mutex,
@@ -62,7 +61,7 @@ fn proposal(seed: u64) -> Proposal {
 fn run(series: &mut Series, seeds: &[u64], mut observe: impl FnMut(&Outcome)) -> Vec<Outcome> {
     let mut observe = |outcome: &Outcome| {
         observe(outcome);
-        Ok::<(), Infallible>(())
+        Ok::<(), !>(())
     };
     series.run_all(seeds.iter().copied().map(proposal).collect(), &mut observe).unwrap()
 }
@@ -169,12 +168,12 @@ fn a_strategy_can_begin_a_test_before_another_has_ended() {
 fn a_strategy_that_is_done_interrupts_its_tests_and_still_observes_them() {
     struct UntilFirst(Vec<u64>, usize);
     impl Strategy for UntilFirst {
-        type Error = Infallible;
+        type Error = !;
 
-        fn propose(&mut self) -> Result<Option<Proposal>, Infallible> {
+        fn propose(&mut self) -> Result<Option<Proposal>, !> {
             Ok(self.0.pop().map(proposal))
         }
-        fn observe(&mut self, _: &Proposal, _: &Outcome) -> Result<(), Infallible> {
+        fn observe(&mut self, _: &Proposal, _: &Outcome) -> Result<(), !> {
             self.1 += 1;
             Ok(())
         }
@@ -216,12 +215,12 @@ impl Host for Program {
 fn a_limit_of_cpu_time_ends_a_test_that_computes_and_not_one_that_waits() {
     struct Limited(Option<Proposal>);
     impl Strategy for Limited {
-        type Error = Infallible;
+        type Error = !;
 
-        fn propose(&mut self) -> Result<Option<Proposal>, Infallible> {
+        fn propose(&mut self) -> Result<Option<Proposal>, !> {
             Ok(self.0.take())
         }
-        fn observe(&mut self, _: &Proposal, _: &Outcome) -> Result<(), Infallible> {
+        fn observe(&mut self, _: &Proposal, _: &Outcome) -> Result<(), !> {
             Ok(())
         }
         fn cpu_limit(&self, _: &Proposal) -> Option<Duration> {

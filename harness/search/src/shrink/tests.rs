@@ -4,7 +4,7 @@ use super::*;
 use crate::nemesis::PlannedFault;
 use proptest::prelude::*;
 use rand::{RngExt, SeedableRng, rngs::Xoshiro256PlusPlus};
-use std::{collections::BTreeSet, convert::Infallible, time::Duration};
+use std::{collections::BTreeSet, time::Duration};
 
 const SECOND: u64 = 1_000_000_000;
 
@@ -54,9 +54,9 @@ impl<'a> Simulated<'a> {
 }
 
 impl TrialRunner for Simulated<'_> {
-    type Error = Infallible;
+    type Error = !;
 
-    fn try_out(&mut self, scenario: &Scenario, count: usize) -> Result<Batch, Infallible> {
+    fn try_out(&mut self, scenario: &Scenario, count: usize) -> Result<Batch, !> {
         self.batches += 1;
         if self.batches > self.patience {
             return Ok(Batch::default());
@@ -173,9 +173,9 @@ struct Occasions {
 }
 
 impl TrialRunner for Occasions {
-    type Error = Infallible;
+    type Error = !;
 
-    fn try_out(&mut self, scenario: &Scenario, count: usize) -> Result<Batch, Infallible> {
+    fn try_out(&mut self, scenario: &Scenario, count: usize) -> Result<Batch, !> {
         let trials = (0..count).map(|_| {
             let mut occasions = scenario.faults.iter().filter(|fault| (fault.random - 100).is_multiple_of(self.every));
             let first = occasions.find(|fault| {
@@ -287,8 +287,8 @@ fn a_scenario_is_cut_again_if_the_cut_shows_the_violation_sooner() {
 fn of_several_starts_one_that_shows_it_is_taken_and_of_symptoms_the_most_frequent() {
     struct Two(u32);
     impl TrialRunner for Two {
-        type Error = Infallible;
-        fn try_out(&mut self, scenario: &Scenario, count: usize) -> Result<Batch, Infallible> {
+        type Error = !;
+        fn try_out(&mut self, scenario: &Scenario, count: usize) -> Result<Batch, !> {
             let trial = || {
                 self.0 += 1;
                 let often = (symptom("Log Matching"), None);

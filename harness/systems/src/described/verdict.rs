@@ -66,7 +66,7 @@ fn said(line: &str, has_failed: bool) -> Option<Said<'_>> {
     // A sentence may begin with a quotation mark, a bracket or a path.
     let sentence = gap.rfind(' ').map_or(rest, |space| &after[space + 1..]);
     let sentence = if rest.is_empty() || is_affirmed && words.len() == 1 { "" } else { sentence };
-    Some(Said { verdict: Some(verdict).filter(|_| !is_ambiguous), sentence, is_adjective })
+    Some(Said { verdict: (!is_ambiguous).then_some(verdict), sentence, is_adjective })
 }
 
 /// Reads the verdict from the last line of the standard output. The exit code cannot give it, because a script that fails

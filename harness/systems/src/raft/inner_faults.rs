@@ -75,11 +75,11 @@ fn injection(fault: &InnerFault) -> String {
 
 /// Parses alternating names and numbers.
 fn numbers(fields: &[String]) -> io::Result<BTreeMap<String, i64>> {
-    let number = |pair: &[String]| match pair[1].parse() {
+    let number = |pair: &[String; 2]| match pair[1].parse() {
         Ok(number) => Ok((pair[0].clone(), number)),
         Err(_) => Err(invalid(format!("{} is {}", pair[0], pair[1]))),
     };
-    fields.chunks_exact(2).map(number).collect()
+    fields.as_chunks::<2>().0.iter().map(number).collect()
 }
 
 #[cfg(test)]

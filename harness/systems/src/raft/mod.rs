@@ -219,7 +219,7 @@ fn fields(reply: Reply) -> io::Result<Vec<String>> {
 /// Parses alternating names and values. Unknown names are ignored.
 fn status(fields: &[String]) -> io::Result<NodeStatus> {
     let field = |name: &str| {
-        let pair = fields.chunks_exact(2).find(|pair| pair[0] == name);
+        let pair = fields.as_chunks::<2>().0.iter().find(|pair| pair[0] == name);
         pair.map(|pair| pair[1].as_str()).ok_or_else(|| invalid(format!("it has no field {name}")))
     };
     let number = |name: &str| {

@@ -80,7 +80,8 @@ async fn ask<const N: usize>(address: SocketAddr, words: [&str; N]) -> io::Resul
 /// Returns the number of the last fail-over in an answer to `SENTINEL MASTER`, which consists of names and values.
 fn config_epoch(watched: &Reply) -> Option<u64> {
     let Reply::Array(parts) = watched else { return None };
-    let [_, Reply::Bulk(epoch)] = parts.chunks_exact(2).find(|pair| pair[0] == Reply::Bulk(b"config-epoch".into()))?
+    let [_, Reply::Bulk(epoch)] =
+        parts.as_chunks::<2>().0.iter().find(|pair| pair[0] == Reply::Bulk(b"config-epoch".into()))?
     else {
         return None;
     };

@@ -201,7 +201,7 @@ impl NodeRecords<'_> {
         }
         let Some(first_central) = central.first().map(|position| &all[*position]) else { return Vec::new() };
         if promises.is_empty() && incident.is_restart {
-            let lost = Some(self.time(first_central.time)).filter(|_| is_cause(first_central));
+            let lost = is_cause(first_central).then_some(self.time(first_central.time));
             promises.extend(self.last_message(end).or_else(|| self.command_around(lost?, end)));
         }
         // The operations before and after a promise show whether it came before its sync.

@@ -8,7 +8,7 @@ use crate::{
     system::{InnerFault, InnerRequest, NodePart},
     world::{Ended, OwnEnd},
 };
-use std::{collections::BTreeMap, convert::Infallible};
+use std::collections::BTreeMap;
 
 /// The value of the parameter `refuses` with which all writes fail.
 const EVERY_WRITE: &str = "every-write";
@@ -144,7 +144,7 @@ async fn watch(
     counted: &str,
     before: &BTreeMap<String, i64>,
     seen: &mut BTreeMap<String, u64>,
-) -> Infallible {
+) -> ! {
     loop {
         context.cluster.sleep(STEP).await;
         for Victim { node, life } in victims {

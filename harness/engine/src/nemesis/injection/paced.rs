@@ -16,7 +16,6 @@ use crate::{
     test::Pacing,
 };
 use std::{
-    convert::Infallible,
     future::pending,
     sync::{
         OnceLock,
@@ -190,7 +189,7 @@ impl Pacer<'_> {
                 ended.get_or_init(|| context.now());
                 context.end_now(id);
             }
-            pending::<Infallible>().await
+            pending::<!>().await
         };
         let mut fault = tokio::select! {
             fault = context.live(&planned) => fault,

@@ -6,7 +6,7 @@ use crate::{
     history::Outcome,
     runner::Clock,
 };
-use std::{convert::Infallible, fs, time::Duration};
+use std::{fs, time::Duration};
 use tokio::time::sleep;
 
 /// The name of the count that marks such a result.
@@ -26,7 +26,7 @@ pub(crate) struct Load {
 }
 
 impl Load {
-    pub async fn measure(&mut self, clock: Clock) -> Infallible {
+    pub async fn measure(&mut self, clock: Clock) -> ! {
         // The limits of a container do not count, because the threads are those of the whole machine, too.
         let is_processor = |line: &&str| line.starts_with("cpu") && !line.starts_with("cpu ");
         self.processors =

@@ -12,7 +12,6 @@ use crate::{
     runner::{Clients, watch::FaultLog},
 };
 use std::{
-    convert::Infallible,
     future::pending,
     io::ErrorKind,
     time::{Duration, Instant},
@@ -81,17 +80,12 @@ impl Digests {
     }
 
     /// Reads digests during the workload.
-    pub(in crate::runner) async fn follow(
-        &mut self,
-        cluster: &Cluster,
-        kind: OperationKind,
-        log: &FaultLog<'_>,
-    ) -> Infallible {
+    pub(in crate::runner) async fn follow(&mut self, cluster: &Cluster, kind: OperationKind, log: &FaultLog<'_>) -> ! {
         let mut pause = PAUSES[0];
         // Nodes that have their first start under faults do not tell yet whether they have a digest.
         let is_needed = cluster.test().faults_at_start || !sampled_nodes(cluster).is_empty();
         if !is_needed {
-            return pending().await;
+            pending::<!>().await;
         }
         loop {
             cluster.sleep(pause).await;

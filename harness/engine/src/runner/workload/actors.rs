@@ -18,7 +18,7 @@ use crate::{
     test::{Ability, Test},
     verdict::{End, Gap, Judged, RecoveryFailure, Retry, Trouble},
 };
-use std::{collections::BTreeMap, convert::Infallible, future::pending, io, sync::Arc, time::Duration};
+use std::{collections::BTreeMap, future::pending, io, sync::Arc, time::Duration};
 use tokio::sync::watch::Receiver;
 
 /// The commands that have not succeeded, by the position of their invocation in the history.
@@ -76,7 +76,7 @@ pub(crate) trait ActorKind: Sync {
 /// in this order.
 pub(crate) trait Actors: Send + Sync {
     /// Serves the actors' requests to the runner, for as long as it is polled.
-    fn serve(&self) -> BoxFuture<'_, Infallible> {
+    fn serve(&self) -> BoxFuture<'_, !> {
         Box::pin(pending())
     }
 

@@ -31,7 +31,6 @@ use crate::{
 use actors::Work;
 use clients::told;
 use std::{
-    convert::Infallible,
     future::pending,
     sync::Arc,
     time::{Duration, Instant},
@@ -163,7 +162,7 @@ impl TestRun<'_> {
             end_early.send_replace(true);
             told(&self.interrupt).await;
             abort.send_replace(true);
-            pending::<Infallible>().await
+            pending::<!>().await
         };
         let (cluster, epoch) = (self.cluster, clock.instant(0));
         let (cue, cues) = mpsc::unbounded_channel();
@@ -202,7 +201,7 @@ impl TestRun<'_> {
                 self.launch().await?;
                 are_launched.send_replace(true);
             }
-            pending::<Result<Infallible, RunError>>().await
+            pending::<Result<!, RunError>>().await
         };
         let audits = self.auditor().map_or_else(|| Box::pin(pending()) as _, |auditor| auditor.accompany_load(epoch));
         let mut seen = Vec::new();

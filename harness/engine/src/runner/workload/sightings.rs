@@ -9,7 +9,6 @@ use crate::{
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
-    convert::Infallible,
     future::pending,
     time::Duration,
 };
@@ -20,9 +19,9 @@ const SIGHTINGS_MAX: usize = 20_000;
 const LINES_MAX: usize = 200;
 
 /// Notes each event of a node once between two starts or heals of faults, for as long as it is polled.
-pub(crate) async fn note(cluster: &Cluster, clock: Clock, log: &FaultLog<'_>, all: &mut Vec<Sighting>) -> Infallible {
+pub(crate) async fn note(cluster: &Cluster, clock: Clock, log: &FaultLog<'_>, all: &mut Vec<Sighting>) -> ! {
     if !cluster.test().notes_events {
-        return pending().await;
+        pending::<!>().await;
     }
     let mut nodes: Vec<_> = cluster
         .nodes()

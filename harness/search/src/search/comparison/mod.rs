@@ -73,7 +73,7 @@ impl Comparison {
         let mut run = None;
         let Ok(_) = self.series.run_all(vec![proposal.clone()], &mut |outcome| {
             run = Some(Run::new(&proposal, outcome));
-            Ok::<_, std::convert::Infallible>(())
+            Ok::<_, !>(())
         });
         run
     }

@@ -20,7 +20,7 @@ use crate::{
     test::{Ability, CommandKind, Commands, Test},
     verdict::{Gap, Harm, Judged, Retry, RetryOutcome, Topic, Trouble},
 };
-use std::{collections::BTreeSet, convert::Infallible, io, mem, sync::atomic::Ordering::Relaxed, time::Duration};
+use std::{collections::BTreeSet, io, mem, sync::atomic::Ordering::Relaxed, time::Duration};
 
 impl ActorKind for Commands {
     fn create<'a>(&'a self, setting: Setting<'a>) -> Result<Box<dyn Actors + 'a>, RunError> {
@@ -68,7 +68,7 @@ impl ActorKind for Commands {
 }
 
 impl Actors for CommandRunner<'_> {
-    fn serve(&self) -> BoxFuture<'_, Infallible> {
+    fn serve(&self) -> BoxFuture<'_, !> {
         Box::pin(self.grant_quiet())
     }
 

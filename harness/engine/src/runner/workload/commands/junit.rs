@@ -128,24 +128,22 @@ fn parse(text: &str, tests: &mut Vec<TestCase>) -> Outcome<()> {
                     }),
                 }
             }
-            Event::Start(element) if element.local_name().as_ref() == b"system-err" => {
+            Event::Start(element) if element.local_name().as_ref() == "system-err" => {
                 let text = read_content(&element, &mut reader)?;
                 open.iter_mut().for_each(|test| test.standard_error += &text);
             }
-            Event::Start(element) if element.local_name().as_ref() == b"system-out" && open.is_none() => {
+            Event::Start(element) if element.local_name().as_ref() == "system-out" && open.is_none() => {
                 add_panic(&read_content(&element, &mut reader)?, tests);
             }
             Event::Start(element) => {
                 depth += 1;
                 match element.local_name().as_ref() {
-                    b"testsuite" | b"testsuites" => {
+                    "testsuite" | "testsuites" => {
                         has_suite = true;
                         counts_failures |= attribute(&element, "failures")?.parse().is_ok_and(|count: u64| count > 0);
                     }
-                    b"testcase" => {
-                        tests.extend(open.replace(TestCase { name: name(&element)?, ..TestCase::default() }))
-                    }
-                    b"skipped" => {
+                    "testcase" => tests.extend(open.replace(TestCase { name: name(&element)?, ..TestCase::default() })),
+                    "skipped" => {
                         let is_todo = attribute(&element, "type")? == "todo";
                         open.iter_mut().for_each(|test| (test.is_skipped, test.is_todo) = (true, is_todo));
                     }
@@ -154,7 +152,7 @@ fn parse(text: &str, tests: &mut Vec<TestCase>) -> Outcome<()> {
             }
             Event::End(element) => {
                 depth = depth.checked_sub(1).ok_or("it has a failure within a failure")?;
-                tests.extend(open.take_if(|_| element.local_name().as_ref() == b"testcase"));
+                tests.extend(open.take_if(|_| element.local_name().as_ref() == "testcase"));
             }
             Event::Eof if depth > 0 => return Err("it ends within an element".into()),
             Event::Eof if !has_suite => return Err("it has no element `testsuite`".into()),
@@ -178,7 +176,7 @@ fn add_panic(output: &str, tests: &mut [TestCase]) {
 fn is_failure(element: &BytesStart<'_>) -> bool {
     matches!(
         element.local_name().as_ref(),
-        b"failure" | b"error" | b"flakyFailure" | b"flakyError" | b"rerunFailure" | b"rerunError"
+        "failure" | "error" | "flakyFailure" | "flakyError" | "rerunFailure" | "rerunError"
     )
 }
 
@@ -201,11 +199,11 @@ fn read_content(element: &BytesStart<'_>, reader: &mut Reader<&[u8]>) -> Outcome
     let mut text = String::new();
     loop {
         match reader.read_event()? {
-            Event::Text(part) => text += &part.xml10_content()?,
-            Event::CData(part) => text += &part.xml10_content()?,
+            Event::Text(part) => text += &part.xml10_content(),
+            Event::CData(part) => text += &part.xml10_content(),
             Event::GeneralRef(name) => {
                 // Some runners escape characters that XML does not have.
-                let reference = format!("&{};", name.decode()?);
+                let reference = format!("&{};", &*name);
                 text += unescape(&reference).as_deref().unwrap_or(&reference);
             }
             Event::End(end) if end.name() == element.name() => break,

@@ -206,7 +206,7 @@ impl Started<'_> {
     /// Waits for the end. If `cut` returns a reason before that, the command is killed.
     pub async fn end(mut self, cut: impl Future<Output = Cut>) -> io::Result<Finished> {
         let is_driver = CommandKind::is(&self.name, CommandKind::DRIVERS) || self.runner.unfinished_first().is_some();
-        let drivers = Some(&self.runner.cluster.activity.drivers).filter(|_| is_driver);
+        let drivers = is_driver.then_some(&self.runner.cluster.activity.drivers);
         drivers.inspect(|drivers| drivers.send_modify(|(running, _)| *running += 1));
         lock(&self.runner.state).tries.note(&self, None, Answer::Open);
         let deadlock = self.await_deadlock();

@@ -3,7 +3,6 @@
 use super::{CommandRunner, POLL};
 use crate::span::TIME_LIMIT_MAX;
 use std::{
-    convert::Infallible,
     fs, io,
     path::{Path, PathBuf},
     process::Command,
@@ -35,7 +34,7 @@ pub(super) fn install(folder: &Path) -> io::Result<()> {
 
 impl CommandRunner<'_> {
     /// Serves the requests for as long as it is polled.
-    pub async fn grant_quiet(&self) -> Infallible {
+    pub async fn grant_quiet(&self) -> ! {
         let (activity, mut until) = (&self.cluster.activity, Instant::now());
         let mut pause = if self.cluster.test().deterministic { IDLE_POLL } else { POLL };
         loop {
