@@ -49,3 +49,20 @@ fn client_programs_return_to_a_node_that_serves_again() {
     let shares = [2.5..3.0, 4.0..6.0].map(|seconds| share_of_n2(&system, seconds));
     assert!(shares[0] < 0.15 && shares[1] > 0.25, "{shares:?}");
 }
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn client_programs_are_replaced_less_often_while_all_outcomes_are_unknown() {
+    let server = r#"
+answer, start = in_memory(), time.monotonic()
+serve(lambda request: error(13, "no stream") if 1 < time.monotonic() - start < 5 else answer(request))"#;
+    let system = SmallSystem::new(server);
+    system.test("--nodes 1 --concurrency 2 --rate 100 --nemesis none --deterministic --time-limit 8s", 0);
+    let history = fs::read_to_string(system.folder().join("runs/latest/history.jsonl")).expect("a history");
+    let events = Vec::from_iter(history.lines().map(|line| serde_json::from_str::<Value>(line).expect("JSON")));
+    let unknown = events.iter().filter(|event| event["type"] == "info").count();
+    assert!((6..=20).contains(&unknown), "{unknown}");
+    let is_late = |event: &&Value| event["time"].as_u64().is_some_and(|time| time > 7_000_000_000);
+    let late = events.iter().filter(is_late).filter(|event| event["type"] == "ok").count();
+    assert!(late > 50, "the clients work at their rate again: {late}");
+}

@@ -219,13 +219,17 @@ impl<'a> FinalReads<'a> {
                 asking.failures += 1;
                 asking.failures
             };
+            let mut pause = PAUSE_MAX.min(PAUSE_STEP * failures);
             if event.kind == EventType::Info {
+                if !client.moves_on() {
+                    pause = pause.max(self.pause_before_start(reader, &lock(asking)).saturating_sub(took));
+                }
                 process = self.process_at(reader.home);
                 client = self.clients.client(process);
             } else if is_unavailable && reader.home.is_some() && client.moves_on() {
                 client = self.clients.client(process);
             }
-            sleep(PAUSE_MAX.min(PAUSE_STEP * failures)).await;
+            let _is_due = tokio::time::timeout(pause, told(stop)).await;
         }
         lock(asking).session.clients.push((process, client));
         Ok(())
@@ -288,6 +292,13 @@ impl<'a> FinalReads<'a> {
         let grown = (TIMEOUT_GROWTH * asking.expired).min(left * 3 / 4);
         let observed = (2 * asking.session.slowest).min(patience);
         grown.max(observed).max(self.shortest_timeout())
+    }
+
+    /// The start of a program costs much more than a read. So the attempts become rarer while they fail, and come closer
+    /// together again before the node is given up.
+    fn pause_before_start(&self, reader: &Reader, asking: &Asking) -> Duration {
+        let failing = asking.last_success.elapsed();
+        failing.min(self.patience_with(reader).saturating_sub(failing)) / 2
     }
 
     fn patience_with(&self, reader: &Reader) -> Duration {

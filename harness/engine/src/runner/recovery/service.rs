@@ -23,7 +23,7 @@ pub const PLAIN_KEY: &str = "k999999999";
 const FIRST_HOLDER: u64 = 1_000_000_000;
 /// The least time between two attempts.
 const PAUSE: Duration = Duration::from_millis(100);
-/// Each attempt may start a program, so the pause grows to a tenth of the time so far, up to this.
+/// The pause grows to a tenth of the time so far, up to this. Before the start of a program, it grows to a quarter.
 const PAUSE_MAX: Duration = Duration::from_millis(500);
 /// A service may need so many requests to replace its broken connections.
 const ATTEMPTS_MIN: f64 = 20.0;
@@ -143,8 +143,9 @@ pub(crate) async fn await_service(
                     break;
                 }
                 // The attempts before the limit stay close together, so that a late recovery still counts.
-                let pause =
-                    (start.elapsed() / 10).min((limit + starting).saturating_sub(next) / 4).clamp(PAUSE, PAUSE_MAX);
+                let starts_program = last.outcome == Some(Outcome::Info) && !client.moves_on();
+                let grown = if starts_program { start.elapsed() / 4 } else { PAUSE_MAX.min(start.elapsed() / 10) };
+                let pause = grown.min((limit + starting).saturating_sub(next) / 4).max(PAUSE);
                 sleep(pause.max(least_pause)).await;
             }
             last

@@ -43,8 +43,11 @@ use tokio::{
 const PAUSE_AFTER_REFUSAL: Duration = Duration::from_millis(20);
 /// The same for a client that stays at a node which has been refusing for long. It must not use up the rate.
 const PAUSE_AFTER_REFUSALS: Duration = Duration::from_millis(200);
-/// A client gets that pause, too, if its program has failed to start more often than this in a row.
+/// A client gets that pause, too, if its program has failed to start more often than this in a row. It also pauses after
+/// more unknown outcomes than this without a success, if each of them replaces its program.
 const QUICK_STARTS_MAX: u32 = 2;
+/// The longest pause after an unknown outcome. A client at a silent node waits at least as long by default.
+const PAUSE_AFTER_UNKNOWNS_MAX: Duration = Duration::from_secs(1);
 /// The least time between the ends of two short pauses, so that many clients do not flood a cluster that is down.
 const RETRY_INTERVAL: Duration = Duration::from_millis(5);
 
@@ -218,6 +221,8 @@ impl Clients {
         let returns = !stays && homes <= self.concurrency;
         let mut has_left = false;
         let mut failed_starts = 0;
+        // The programs that were replaced after an unknown outcome since the last success.
+        let mut replaced = 0;
         loop {
             let is_prepared = tokio::select! {
                 biased;
@@ -248,6 +253,7 @@ impl Clients {
             let Some(invocation) = self.begin(&shift, process).await? else { break };
             drop(turn);
             let timeout = self.timeouts[usize::from(!process.is_multiple_of(2))];
+            let called = Instant::now();
             let (event, is_unavailable) = self.call(&mut *client, process, &invocation, timeout).await?;
             shift.generator().complete(&event);
             if let Some(node) = event.node.as_deref().filter(|_| event.kind == EventType::Ok) {
@@ -269,10 +275,18 @@ impl Clients {
             // After an unknown outcome, the operation may still be running, and a process runs only one at a time. A
             // program cannot turn to another node, and takes long to start, so it is replaced only after many refusals.
             let is_leaving = is_stuck && !stays && !is_vain && !client.moves_on();
+            let mut pause = Duration::ZERO;
+            if event.kind == EventType::Ok {
+                replaced = 0;
+            }
             let successor_at_home = process + self.concurrency * homes;
             if event.kind == EventType::Info && client.continue_as(successor_at_home) {
                 process = successor_at_home;
             } else if event.kind == EventType::Info || is_leaving {
+                if event.kind == EventType::Info && !client.moves_on() {
+                    replaced += 1;
+                    pause = pause_after_unknowns(replaced).min(self.timeouts[1]).saturating_sub(called.elapsed());
+                }
                 let server = refused.take().filter(|(.., successes)| is_leaving && *successes < self.counts.read().0);
                 let server = server.and_then(|(function, ..)| lock(&shift.servers).get(&function).copied());
                 process += step * self.steps_to(server, process);
@@ -281,7 +295,11 @@ impl Clients {
                 client = self.client(process);
             }
             if is_stuck && stays || failed_starts > QUICK_STARTS_MAX {
-                let _no_restart = time::timeout(PAUSE_AFTER_REFUSALS, restart.clone().changed()).await;
+                pause = pause.max(PAUSE_AFTER_REFUSALS);
+            }
+            if !pause.is_zero() {
+                let left = Duration::from_nanos(shift.end.saturating_sub(self.clock.now()));
+                let _no_restart = time::timeout(pause.min(left), restart.clone().changed()).await;
             } else if is_unavailable {
                 sleep_until(shift.next_retry().into()).await;
             }
@@ -413,6 +431,15 @@ impl PhaseContext {
 
     fn generator(&self) -> MutexGuard<'_, Box<dyn Generator>> {
         self.generator.lock().expect("a generator that panics ends the run")
+    }
+}
+
+/// Returns the time from a call until the start of the next program, after so many have been replaced. A broken system may
+/// give an error at once, and a simulation would then spend nearly all its CPU time on starts.
+fn pause_after_unknowns(replaced: u32) -> Duration {
+    match replaced.checked_sub(QUICK_STARTS_MAX + 1) {
+        Some(doublings) => (PAUSE_AFTER_REFUSALS * 2_u32.saturating_pow(doublings)).min(PAUSE_AFTER_UNKNOWNS_MAX),
+        None => Duration::ZERO,
     }
 }
 
