@@ -67,10 +67,10 @@ impl Scheduler {
         mut cost: impl FnMut(&Trial) -> Option<Duration>,
     ) -> Result<Option<Trial>, String> {
         let mut order = Vec::from_iter((0..self.slots.len()).filter(|at| is_enabled(self.slots[*at].entry.name)));
-        order.sort_by_key(|at| {
+        order.sort_by_cached_key(|at| {
             let slot = &self.slots[*at];
             (
-                !slot.source.goes_first(),
+                slot.source.stage(draw),
                 draw.are_faults_due && !slot.source.has_faults(),
                 self.next_debt(slot, draw.space),
             )

@@ -74,14 +74,24 @@ pub(super) trait Source: Save {
         1
     }
 
-    /// Returns whether its trials come before those of all other sources, whatever the debts are.
-    fn goes_first(&self) -> bool {
-        false
+    fn stage(&self, _draw: &Draw<'_>) -> Stage {
+        Stage::Shared
     }
 
     fn has_faults(&self) -> bool {
         true
     }
+}
+
+/// The trials of an earlier stage come first, whatever the debts are.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Stage {
+    PlainFaults,
+    /// The first trial of a list of steps. It tries dozens of them, which makes it worth more than any later one.
+    FirstSteps,
+    /// The plain faults that have had no effect. Their trials are longer, and may have none again.
+    PlainFaultsAgain,
+    Shared,
 }
 
 pub(super) trait Save {

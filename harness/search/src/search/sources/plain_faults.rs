@@ -4,7 +4,7 @@
 //! The start of a system costs more than a fault, so a trial has several. But a restart would repair a node that an earlier
 //! fault has left stuck. So the faults that restart nodes have a trial for each role, and the others share one without restarts.
 
-use super::{Ended, Source};
+use super::{Ended, Source, Stage};
 use crate::{
     history::{Effect, Processes},
     nemesis::{FaultKind, Need, PlannedFault, Purpose, Wait},
@@ -72,6 +72,8 @@ impl Space {
 impl Source for PlainFaults {
     fn propose(&mut self, draw: &mut Draw<'_>, _: &mut Corpus) -> Result<Option<Trial>, String> {
         let space = draw.space;
+        // The last trial with this number has not fitted into the budget.
+        self.running.remove(&draw.number);
         let due = self.next_group(draw);
         let Some(first) = due.first() else { return Ok(None) };
         let factor = 1 + self.tries.get(&first.name()).copied().unwrap_or(0);
@@ -123,16 +125,17 @@ impl Source for PlainFaults {
         }
     }
 
-    fn goes_first(&self) -> bool {
-        true
+    fn stage(&self, draw: &Draw<'_>) -> Stage {
+        match self.next_group(draw).first() {
+            Some(first) if self.tries.contains_key(&first.name()) => Stage::PlainFaultsAgain,
+            _ => Stage::PlainFaults,
+        }
     }
 }
 
 impl PlainFaults {
     /// Returns the faults of the next trial.
-    fn next_group<'a>(&mut self, draw: &Draw<'a>) -> Vec<PlainFault<'a>> {
-        // The last trial with this number has not fitted into the budget.
-        self.running.remove(&draw.number);
+    fn next_group<'a>(&self, draw: &Draw<'a>) -> Vec<PlainFault<'a>> {
         let mut due = draw.space.plain_faults();
         due.retain(|plain| {
             let name = plain.name();

@@ -15,7 +15,7 @@ use crate::{
         Space, State, Trial,
         corpus::{Corpus, Hit},
         draw::{Chance, Draw, Place, Timeline, between},
-        sources::{Ended, Source},
+        sources::{Ended, Source, Stage},
         state::{Gap, Way},
     },
     seed,
@@ -96,6 +96,10 @@ impl Source for Messages {
 
     fn has_untried(&self) -> bool {
         self.repeating.len() < WAYS.len()
+    }
+
+    fn stage(&self, _: &Draw<'_>) -> Stage {
+        if self.order.has_begun() { Stage::Shared } else { Stage::FirstSteps }
     }
 }
 

@@ -167,6 +167,10 @@ impl Order {
         ranked.into_iter().map(|(_, next)| next).collect()
     }
 
+    pub fn has_begun(&self) -> bool {
+        self.0.values().any(|target| !target.begun.is_empty())
+    }
+
     pub fn has_sweeps(&self) -> bool {
         self.0.values().any(|target| target.sweeps > 0)
     }
