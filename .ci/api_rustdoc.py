@@ -23,7 +23,7 @@ NAMESPACES = {"function": "value", "constant": "value", "static": "value", "macr
 
 @dataclass(eq=False)
 class Item:
-    crate: "Crate"
+    crate: Crate
     data: dict[str, Any]
 
     @property
@@ -51,7 +51,7 @@ class Item:
     def is_exhaustive(self) -> bool:
         return "non_exhaustive" not in self.data["attrs"]
 
-    def children(self, ids: list[int]) -> list["Item"]:
+    def children(self, ids: list[int]) -> list[Item]:
         return [self.crate.items[child] for child in ids]
 
 

@@ -39,7 +39,7 @@ class Symptom:
     excluded: Patterns
 
     @staticmethod
-    def parse(table: dict[str, Any]) -> "Symptom":
+    def parse(table: dict[str, Any]) -> Symptom:
         check_keys(table, {"failure"}, {*FACTS, "unless"})
         check_keys(table.get("unless", {}), set(), set(FACTS))
         return Symptom(patterns_of(table), patterns_of(table.get("unless", {})))
@@ -76,7 +76,7 @@ class Bug:
         return self.folder.name
 
     @staticmethod
-    def parse(folder: Path, text: str) -> "Bug":
+    def parse(folder: Path, text: str) -> Bug:
         table = tomllib.loads(text)
         required = {"title", "report", "credit", "known_during_development", "search", AFFECTED, "symptom"}
         check_keys(table, required, {"shared", "needs", "install", FIXED})

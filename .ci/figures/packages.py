@@ -95,7 +95,7 @@ class Package:
     source: Path
 
     @staticmethod
-    def parse(line: str, source: Path) -> "Package":
+    def parse(line: str, source: Path) -> Package:
         installer, *words = line.split()
         if installer not in INSTALLERS or not words:
             raise ValueError(f"`{line}` must have arguments, after one of: {', '.join(INSTALLERS)}")

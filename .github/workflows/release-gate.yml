@@ -14,6 +14,10 @@ jobs:
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v6
+      - uses: actions/setup-python@v6
+        with:
+          python-version-file: .python-version
+      - run: rustup update --no-self-update stable
       - uses: actions/cache@v5
         with:
           path: |
@@ -39,6 +43,7 @@ jobs:
         part: [1, 2, 3, 4, 5]
     steps:
       - uses: actions/checkout@v6
+      - run: rustup update --no-self-update stable
       - uses: ./
         with:
           arguments: >-

@@ -14,6 +14,10 @@ jobs:
     timeout-minutes: 180
     steps:
       - uses: actions/checkout@v6
+      - uses: actions/setup-python@v6
+        with:
+          python-version-file: .python-version
+      - run: rustup update --no-self-update stable
       - run: .ci/allow-sandbox
       - run: .ci/run --all
 
@@ -26,6 +30,10 @@ jobs:
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@v6
+      - uses: actions/setup-python@v6
+        with:
+          python-version-file: .python-version
+      - run: rustup update --no-self-update stable
       # The program needs the glibc that it was built with, or a newer one. This image has 2.35 and a C compiler. The other
       # steps stay outside of it, because a container refuses a sandbox.
       - name: Build for an old glibc
