@@ -1,4 +1,4 @@
-<?xml version="1.0" encoding="utf-8"?><testsuites name="pytest tests"><testsuite name="pytest" errors="0" failures="4" skipped="0" tests="5" time="0.221" timestamp="2027-01-01T19:42:06.450159+00:00" hostname="localhost"><testcase classname="test_shop.Shop" name="test_down_cause" time="0.003"><failure message="RuntimeError: no order">self = &lt;test_shop.Shop testMethod=test_down_cause&gt;
+<?xml version="1.0" encoding="utf-8"?><testsuites name="pytest tests"><testsuite name="pytest" errors="0" failures="4" skipped="0" tests="5" time="0.120" timestamp="2027-01-07T22:45:39.104680+00:00" hostname="localhost"><testcase classname="test_shop.Shop" name="test_down_cause" time="0.001"><failure message="RuntimeError: no order">self = &lt;test_shop.Shop testMethod=test_down_cause&gt;
 
     def test_down_cause(self) -&gt; None:
         try:
@@ -24,7 +24,7 @@ self = &lt;test_shop.Shop testMethod=test_down_cause&gt;
 &gt;           raise RuntimeError("no order") from error
 E           RuntimeError: no order
 
-test_shop.py:18: RuntimeError</failure></testcase><testcase classname="test_shop.Shop" name="test_down_plain" time="0.002"><failure message="ConnectionRefusedError: [Errno 111] Connection refused">self = &lt;test_shop.Shop testMethod=test_down_plain&gt;
+test_shop.py:18: RuntimeError</failure></testcase><testcase classname="test_shop.Shop" name="test_down_plain" time="0.001"><failure message="ConnectionRefusedError: [Errno 111] Connection refused">self = &lt;test_shop.Shop testMethod=test_down_plain&gt;
 
     def test_down_plain(self) -&gt; None:
         print("connecting")
@@ -37,7 +37,7 @@ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _
 &gt;       socket.socket().connect(("127.0.0.1", 7000))
 E       ConnectionRefusedError: [Errno 111] Connection refused
 
-test_shop.py:6: ConnectionRefusedError</failure></testcase><testcase classname="test_shop.Shop" name="test_down_subtest" time="0.009"><failure message="ConnectionRefusedError: [Errno 111] Connection refused">self = &lt;test_shop.Shop testMethod=test_down_subtest&gt;
+test_shop.py:6: ConnectionRefusedError</failure></testcase><testcase classname="test_shop.Shop" name="test_down_subtest" time="0.002"><failure message="ConnectionRefusedError: [Errno 111] Connection refused">self = &lt;test_shop.Shop testMethod=test_down_subtest&gt;
 
     def test_down_subtest(self) -&gt; None:
         with self.subTest(order=1):
@@ -50,7 +50,7 @@ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _
 &gt;       socket.socket().connect(("127.0.0.1", 7000))
 E       ConnectionRefusedError: [Errno 111] Connection refused
 
-test_shop.py:6: ConnectionRefusedError</failure></testcase><testcase classname="test_shop.Prepared" name="test_down_setup" time="0.002"><failure message="ConnectionRefusedError: [Errno 111] Connection refused">self = &lt;test_shop.Prepared testMethod=test_down_setup&gt;
+test_shop.py:6: ConnectionRefusedError</failure></testcase><testcase classname="test_shop.Prepared" name="test_down_setup" time="0.001"><failure message="ConnectionRefusedError: [Errno 111] Connection refused">self = &lt;test_shop.Prepared testMethod=test_down_setup&gt;
 
     def setUp(self) -&gt; None:
 &gt;       connect()

@@ -1,4 +1,4 @@
-<?xml version="1.0" encoding="utf-8"?><testsuites name="pytest tests"><testsuite name="pytest" errors="0" failures="4" skipped="0" tests="4" time="0.208" timestamp="2027-01-01T19:42:10.298999+00:00" hostname="localhost"><testcase classname="test_shop.Shop" name="test_wrong_handler" time="0.003"><failure message="IndexError: tuple index out of range">self = &lt;test_shop.Shop testMethod=test_wrong_handler&gt;
+<?xml version="1.0" encoding="utf-8"?><testsuites name="pytest tests"><testsuite name="pytest" errors="0" failures="4" skipped="0" tests="4" time="0.112" timestamp="2027-01-07T22:45:40.685803+00:00" hostname="localhost"><testcase classname="test_shop.Shop" name="test_wrong_handler" time="0.001"><failure message="IndexError: tuple index out of range">self = &lt;test_shop.Shop testMethod=test_wrong_handler&gt;
 
     def test_wrong_handler(self) -&gt; None:
         try:
@@ -25,22 +25,22 @@ self = &lt;test_shop.Shop testMethod=test_wrong_handler&gt;
                   ^^^^^^^^^^^^^^^
 E           IndexError: tuple index out of range
 
-test_shop.py:35: IndexError</failure></testcase><testcase classname="test_shop.Shop" name="test_wrong_refused" time="0.002"><failure message="AssertionError: 3 != 4">self = &lt;test_shop.Shop testMethod=test_wrong_refused&gt;
+test_shop.py:35: IndexError</failure></testcase><testcase classname="test_shop.Shop" name="test_wrong_refused" time="0.001"><failure message="AssertionError: 3 != 4">self = &lt;test_shop.Shop testMethod=test_wrong_refused&gt;
 
     def test_wrong_refused(self) -&gt; None:
 &gt;       self.assertEqual(3, 4)
 E       AssertionError: 3 != 4
 
-test_shop.py:25: AssertionError</failure></testcase><testcase classname="test_shop.Shop" name="test_wrong_source" time="0.003"><failure message="assert 1 == 4&#10; +  where 1 = &lt;built-in method count of list object at 0x7f83d1e05000&gt;(3)&#10; +    where &lt;built-in method count of list object at 0x7f83d1e05000&gt; = [3].count">self = &lt;test_shop.Shop testMethod=test_wrong_source&gt;
+test_shop.py:25: AssertionError</failure></testcase><testcase classname="test_shop.Shop" name="test_wrong_source" time="0.001"><failure message="assert 1 == 4&#10; +  where 1 = &lt;built-in method count of list object at 0x7f29032c4b40&gt;(3)&#10; +    where &lt;built-in method count of list object at 0x7f29032c4b40&gt; = [3].count">self = &lt;test_shop.Shop testMethod=test_wrong_source&gt;
 
     def test_wrong_source(self) -&gt; None:
         refused = [3]
 &gt;       assert refused.count(3) == 4
 E       assert 1 == 4
-E        +  where 1 = &lt;built-in method count of list object at 0x7f83d1e05000&gt;(3)
-E        +    where &lt;built-in method count of list object at 0x7f83d1e05000&gt; = [3].count
+E        +  where 1 = &lt;built-in method count of list object at 0x7f29032c4b40&gt;(3)
+E        +    where &lt;built-in method count of list object at 0x7f29032c4b40&gt; = [3].count
 
-test_shop.py:29: AssertionError</failure></testcase><testcase classname="test_shop.Shop" name="test_wrong_then_error" time="0.002"><failure message="ConnectionRefusedError: [Errno 111] Connection refused">self = &lt;test_shop.Shop testMethod=test_wrong_then_error&gt;
+test_shop.py:29: AssertionError</failure></testcase><testcase classname="test_shop.Shop" name="test_wrong_then_error" time="0.001"><failure message="ConnectionRefusedError: [Errno 111] Connection refused">self = &lt;test_shop.Shop testMethod=test_wrong_then_error&gt;
 
     def test_wrong_then_error(self) -&gt; None:
         try:

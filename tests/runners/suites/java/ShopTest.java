@@ -52,7 +52,7 @@ public class ShopTest {
 
     @Test @Tag("wrong")
     void wrong_then_error() throws Exception {
-        try (AutoCloseable order = ShopTest::connect) {
+        try (AutoCloseable _ = ShopTest::connect) {
             throw new IllegalStateException("got 3, want 4");
         }
     }
