@@ -61,9 +61,10 @@ const NODE: &[(&str, &str)] = &[
     ("allocator", ""),
     ("crash_point", ""),
     ("kv", "raft"),
-    ("storage", "crash_point raft"),
-    ("transport", "raft"),
-    ("server", "allocator crash_point kv raft storage transport"),
+    ("undecodable", ""),
+    ("storage", "crash_point raft undecodable"),
+    ("transport", "raft undecodable"),
+    ("server", "allocator crash_point kv raft storage transport undecodable"),
     ("deprecated", "kv server"),
 ];
 
