@@ -95,6 +95,20 @@ fn a_search_finds_the_repeated_request_and_counts_its_messages() {
 
 #[test]
 #[ignore = "needs a sandbox and Python"]
+fn a_search_tries_messages_before_it_repeats_a_plain_fault_without_effect() {
+    // No partition can have an effect on a worker that has no connection.
+    let scripts = [("serial_driver_a", "connect && ask TAKE job; true"), ("eventually_a", "connect && ask TAKE job")];
+    let system = application(WORKER, &scripts, "echo up; sleep 1000");
+    system.run("search --system system.toml --deterministic --jobs 1 --trials 6 --seed 1", 4);
+    let trials = fs::read_to_string(system.folder().join("runs/search/trials.jsonl")).expect("the trials");
+    let trials = trials.lines().map(|line| serde_json::from_str::<serde_json::Value>(line).expect("JSON"));
+    let mut sources = Vec::from_iter(trials.map(|trial| trial["source"].as_str().expect("a source").to_owned()));
+    sources.dedup();
+    assert_eq!(sources, ["calibration", "plain-faults", "messages", "plain-faults"]);
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
 fn a_late_message_keeps_its_place_in_the_connection() {
     let driver = r#"connect; for n in 1 2 3; do echo ADD $WHITEWATER_SEED >&3; sleep 0.01; done
 for n in 1 2 3; do read -rt 0.5 <&3 || { echo LATE >/dev/tcp/n1/7000; read -r <&3; }; [ $REPLY = $n ] || exit 1; done"#;
