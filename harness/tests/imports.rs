@@ -61,10 +61,9 @@ const NODE: &[(&str, &str)] = &[
     ("allocator", ""),
     ("crash_point", ""),
     ("kv", "raft"),
-    ("undecodable", ""),
-    ("storage", "crash_point raft undecodable"),
-    ("transport", "raft undecodable"),
-    ("server", "allocator crash_point kv raft storage transport undecodable"),
+    ("storage", "crash_point raft"),
+    ("transport", "raft"),
+    ("server", "allocator crash_point kv raft storage transport"),
     ("deprecated", "kv server"),
 ];
 

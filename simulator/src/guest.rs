@@ -98,7 +98,7 @@ impl Request {
     }
 
     fn send_for_text(&self, text: &mut [u8]) -> io::Result<i64> {
-        exchange(&postcard::to_vec(self).map_err(io::Error::other)?, text)
+        exchange(&postcard::to_stdvec(self).map_err(io::Error::other)?, text)
     }
 }
 

@@ -165,7 +165,7 @@ impl Flow {
 impl Event {
     /// Returns the number of bytes that were written.
     pub fn write(&self, file: &mut impl Write) -> io::Result<u64> {
-        let bytes = postcard::to_vec(self).map_err(io::Error::other)?;
+        let bytes = postcard::to_stdvec(self).map_err(io::Error::other)?;
         let length = (bytes.len() as u64).to_le_bytes();
         file.write_all(&length)?;
         file.write_all(&bytes)?;

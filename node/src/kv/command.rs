@@ -212,8 +212,8 @@ impl Command {
     /// Encodes the command for a log entry.
     pub fn encode(&self) -> Bytes {
         // The encoding is kept as long as the log entry, so its buffer has no spare capacity.
-        let size = postcard::serialized_size(self);
-        let bytes = size.and_then(|size| postcard::serialize_with_flavor(self, Vec::with_capacity(size)));
+        let size = postcard::serialize_with_flavor(self, postcard::ser_flavors::Size::default());
+        let bytes = size.and_then(|size| postcard::to_extend(self, Vec::with_capacity(size)));
         // Serialization to memory cannot fail: postcard supports all values of these types.
         bytes.expect("a command has an encoding").into()
     }

@@ -1,7 +1,7 @@
 //! The arithmetic of majorities.
 
 /// A value for each node. A leader needs several of these per message, and usual clusters need no allocation for them.
-pub type PerNode<T> = smallvec::SmallVec<T, 7>;
+pub type PerNode<T> = smallvec::SmallVec<[T; 7]>;
 
 /// Returns the size of a quorum of `voters` nodes. Any two quorums share at least one node.
 pub fn size(voters: usize) -> usize {

@@ -279,7 +279,7 @@ impl Raft {
         let State::Leader(leadership) = &mut self.state else { return };
         let is_confirmed = |read: &PendingRead| read.index.is_some() && read.round <= confirmed;
         let count = leadership.reads.iter().take_while(|read| is_confirmed(read)).count();
-        let reads: smallvec::SmallVec<PendingRead, 4> = leadership.reads.drain(..count).collect();
+        let reads: smallvec::SmallVec<[PendingRead; 4]> = leadership.reads.drain(..count).collect();
         for PendingRead { reader, index, .. } in reads {
             self.allow(reader, index.unwrap_or_default());
         }

@@ -19,7 +19,7 @@ use crate::{
     raft::NodeId,
 };
 use bytes::Bytes;
-use smallvec::SmallVec;
+use smallvec::{SmallVec, smallvec};
 use std::{collections::BTreeMap, net::SocketAddr, sync::Arc, time::Duration};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
@@ -542,7 +542,7 @@ impl Connection {
     }
 
     /// Carries out the reads that wait, and returns the reply to each.
-    async fn read(&mut self) -> SmallVec<Reply, 1> {
+    async fn read(&mut self) -> SmallVec<[Reply; 1]> {
         let count = self.queries.len();
         let query = match count {
             0 => return SmallVec::new(),
@@ -558,7 +558,7 @@ impl Connection {
         match reply(answer) {
             reply if count == 1 => [reply].into(),
             Reply::Array(replies) => replies.into(),
-            refusal => std::iter::repeat_n(refusal, count).collect(),
+            refusal => smallvec![refusal; count],
         }
     }
 }

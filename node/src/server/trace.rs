@@ -229,7 +229,7 @@ fn running_hash(previous: u64, entry: &Entry) -> u64 {
         Payload::Noop => fold(hash, &[0]),
         Payload::Command(command) => fold(fold(hash, &[1]), command),
         Payload::Configuration(configuration) => {
-            let bytes = postcard::to_vec(configuration).expect("a configuration is plain data");
+            let bytes = postcard::to_stdvec(configuration).expect("a configuration is plain data");
             fold(fold(hash, &[2]), &bytes)
         }
     }

@@ -17,7 +17,6 @@
 //! found in any other place.
 
 use super::write::Write;
-use crate::undecodable::Undecodable;
 
 /// The length of a record's header, in bytes.
 pub const HEADER_BYTES: usize = 32;
@@ -68,7 +67,7 @@ pub fn encode(write: &Write, place: Place, sequence: u64, batch: u64, out: &mut 
     let start = out.len();
     out.resize(start + HEADER_BYTES, 0);
     // Serialization to memory cannot fail: postcard supports all values of these types.
-    *out = postcard::serialize_with_flavor(write, std::mem::take(out)).map_err(|_| TooLong { bytes: usize::MAX })?;
+    *out = postcard::to_extend(write, std::mem::take(out)).map_err(|_| TooLong { bytes: usize::MAX })?;
     let body = &out[start + HEADER_BYTES..];
     let Ok(length) = u32::try_from(body.len()) else {
         let bytes = body.len();
@@ -131,7 +130,7 @@ impl Header {
         match postcard::take_from_bytes(body) {
             Ok((write, [])) => Ok(write),
             Ok((_, rest)) => Err(format!("a record has {} bytes too many", rest.len())),
-            Err(error) => Err(format!("a record cannot be decoded: {}", Undecodable::from(error))),
+            Err(error) => Err(format!("a record cannot be decoded: {error}")),
         }
     }
 

@@ -10,7 +10,6 @@
 
 use super::passport::{Refusal, Stamp};
 use crate::raft::{Body, Incarnation, Message, NodeId, Statement};
-use crate::undecodable::Undecodable;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use serde::{Deserialize, Serialize};
 
@@ -101,7 +100,7 @@ pub enum FrameError {
     Kind(Option<u8>),
     /// The payload cannot be decoded.
     #[error("a frame that cannot be read: {0}")]
-    Payload(#[from] Undecodable),
+    Payload(#[from] postcard::Error),
 }
 
 /// Appends the frame for a message to `out`.
@@ -144,20 +143,18 @@ struct Payload<'a>(&'a mut BytesMut);
 
 impl postcard::ser_flavors::Flavor for Payload<'_> {
     type Output = ();
-    type PushError = !;
-    type FinalizeError = !;
 
-    fn try_push(&mut self, byte: u8) -> Result<(), !> {
+    fn try_push(&mut self, byte: u8) -> postcard::Result<()> {
         self.0.put_u8(byte);
         Ok(())
     }
 
-    fn try_extend(&mut self, bytes: &[u8]) -> Result<(), !> {
+    fn try_extend(&mut self, bytes: &[u8]) -> postcard::Result<()> {
         self.0.put_slice(bytes);
         Ok(())
     }
 
-    fn finalize(self) -> Result<(), !> {
+    fn finalize(self) -> postcard::Result<()> {
         Ok(())
     }
 }
@@ -195,18 +192,18 @@ pub fn decode(buffer: &mut BytesMut) -> Result<Option<(Stamp, Frame)>, FrameErro
     }
     let kind = payload.try_get_u8().ok();
     let Some(kind @ (MESSAGE | GREETING | REFUSAL | INTRODUCTION)) = kind else { return Err(FrameError::Kind(kind)) };
-    let mut number = || payload.try_get_u64_le().map_err(|_| Undecodable::Short);
+    let mut number = || payload.try_get_u64_le().map_err(|_| postcard::Error::DeserializeUnexpectedEnd);
     let stamp = Stamp { cluster: number()?, incarnation: Incarnation(number()?) };
     let frame = match kind {
         MESSAGE => Frame::Message(decode_message(&payload)?),
-        GREETING => Frame::Greeting(postcard::from_bytes(&payload).map_err(Undecodable::from)?),
-        INTRODUCTION => Frame::Introduction(postcard::from_bytes(&payload).map_err(Undecodable::from)?),
-        _ => Frame::Refusal(postcard::from_bytes(&payload).map_err(Undecodable::from)?),
+        GREETING => Frame::Greeting(postcard::from_bytes(&payload)?),
+        INTRODUCTION => Frame::Introduction(postcard::from_bytes(&payload)?),
+        _ => Frame::Refusal(postcard::from_bytes(&payload)?),
     };
     Ok(Some((stamp, frame)))
 }
 
-fn decode_message(payload: &[u8]) -> Result<Message, Undecodable> {
+fn decode_message(payload: &[u8]) -> postcard::Result<Message> {
     let (mut message, added): (Message, &[u8]) = postcard::take_from_bytes(payload)?;
     // Nodes of the first version add nothing.
     if let Body::AppendAccepted { statement, .. } = &mut message.body

@@ -77,7 +77,7 @@ impl Disk {
 
 impl Content {
     pub fn bytes(&self) -> Bytes {
-        postcard::to_vec(self).expect("a list can be written down").into()
+        postcard::to_stdvec(self).expect("a list can be written down").into()
     }
 }
 

@@ -41,7 +41,7 @@ pub struct File(Bytes);
 
 impl File {
     pub fn new(hash: u64, configuration: &Configuration, padding: &[u8]) -> File {
-        File(postcard::to_vec(&(hash, configuration, padding)).unwrap().into())
+        File(postcard::to_stdvec(&(hash, configuration, padding)).unwrap().into())
     }
 
     pub fn read(&self) -> (u64, Configuration) {

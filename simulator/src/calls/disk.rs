@@ -121,7 +121,7 @@ impl Kernel {
         // The watcher reads this one together with the next.
         let can_wait = matches!(subject, Subject::SyncBegins { .. });
         let report = Report { ticket: asker.ticket, thread: asker.thread as u32, moment, subject, stack };
-        let report = postcard::to_vec(&report).expect("a report has only plain data");
+        let report = postcard::to_stdvec(&report).expect("a report has only plain data");
         disk.reports.extend_from_slice(&(report.len() as u64).to_le_bytes());
         disk.reports.extend_from_slice(&report);
         let watch = disk.watch;

@@ -103,12 +103,12 @@ impl Kernel {
             Request::Preempt(plan) => return Ok(self.add_preemption(plan).ok_or(Errno::ENOTSUP)? as i64),
             Request::EndPreemption { number } => {
                 let totals = self.end_preemption(number).ok_or(Errno::ESRCH)?;
-                self.write_answer(postcard::to_vec(&totals), text, room)?;
+                self.write_answer(postcard::to_stdvec(&totals), text, room)?;
             }
             Request::Deadlock { pid } => return Ok(self.deadlock(pid.cast_signed()).map_or(0, |it| it as i64)),
             Request::LastCrash { pid, kind } => {
                 let crash = self.last_crash(pid.cast_signed(), kind).ok_or(Errno::ESRCH)?;
-                self.write_answer(postcard::to_vec(&crash), text, room)?;
+                self.write_answer(postcard::to_stdvec(&crash), text, room)?;
             }
             Request::EndHold { number } => {
                 let (time, words) = self.end_hold(number).ok_or(Errno::ESRCH)?;
@@ -140,17 +140,17 @@ impl Kernel {
             Request::Effects { host } => {
                 let host = self.host_at(host)?;
                 let effects = self.effects_of(host).ok_or(Errno::ENODATA)?;
-                self.write_answer(postcard::to_vec(&effects), text, room)?;
+                self.write_answer(postcard::to_stdvec(&effects), text, room)?;
             }
             Request::BeginSample => self.messages.begin_sample(),
             Request::EndSample => {
                 let sample = self.messages.end_sample();
-                self.write_answer(postcard::to_vec(&sample), text, room)?;
+                self.write_answer(postcard::to_stdvec(&sample), text, room)?;
             }
             Request::Catch { trap } => {
                 let (counter, _) = self.find(Descriptor(trap))?;
                 let sent = self.messages.catch(counter).ok_or(Errno::ENODATA)?;
-                self.write_answer(postcard::to_vec(sent), text, room)?;
+                self.write_answer(postcard::to_stdvec(sent), text, room)?;
             }
             Request::EndTrap { trap } => {
                 let (counter, _) = self.find(Descriptor(trap))?;
@@ -159,13 +159,13 @@ impl Kernel {
             Request::PartAll { splicer } => self.network().part_all(splicer),
             Request::Totals { splicer } => {
                 let totals = self.network().moved.entry(splicer).or_default().totals;
-                self.write_answer(postcard::to_vec(&totals), text, room)?;
+                self.write_answer(postcard::to_stdvec(&totals), text, room)?;
             }
             Request::LastFrames { splicer } => {
                 let now = self.now;
                 let frames = self.network().moved.entry(splicer).or_default().frames.iter();
                 let aged = frames.map(|(time, frame)| (Duration::from_nanos((now - time).cast_unsigned()), frame));
-                let answer = postcard::to_vec(&Vec::from_iter(aged));
+                let answer = postcard::to_stdvec(&Vec::from_iter(aged));
                 self.write_answer(answer, text, room)?;
             }
         }
@@ -217,7 +217,7 @@ impl Kernel {
         Ok((descriptor, self.adopt(descriptor, kind)?))
     }
 
-    fn write_answer<E>(&mut self, answer: Result<Vec<u8>, E>, text: Pointer<u8>, room: usize) -> Reply<()> {
+    fn write_answer(&mut self, answer: postcard::Result<Vec<u8>>, text: Pointer<u8>, room: usize) -> Reply<()> {
         let answer = answer.ok().filter(|answer| answer.len() <= room).ok_or(Errno::ERANGE)?;
         Ok(self.memory.write_array(text, &answer)?)
     }

@@ -19,8 +19,8 @@ const NODE_STEP: usize = 4;
 // The keys come first, beside the reference counts of the node, which each change reads.
 #[repr(C)]
 pub(super) struct Pairs<K, T, const INLINE: usize> {
-    pub keys: SmallVec<K, INLINE>,
-    pub values: SmallVec<T, INLINE>,
+    pub keys: SmallVec<[K; INLINE]>,
+    pub values: SmallVec<[T; INLINE]>,
 }
 
 impl<K, T, const INLINE: usize> Default for Pairs<K, T, INLINE> {

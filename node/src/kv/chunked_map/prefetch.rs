@@ -14,7 +14,7 @@ const CACHE_LINE_BYTES: usize = 64;
 impl<K: Ord, V> ChunkedMap<K, V, NODE_MAX> {
     /// Makes the next reads, insertions and removals of these keys faster. It has no other effect.
     pub fn prefetch(&self, keys: impl Iterator<Item = K>) {
-        let mut searches: SmallVec<_, PREFETCHED_MAX> = keys.map(|key| (key, &self.root)).collect();
+        let mut searches: SmallVec<[_; PREFETCHED_MAX]> = keys.map(|key| (key, &self.root)).collect();
         let mut is_at_chunks = searches.is_empty();
         while !is_at_chunks {
             for (_, node) in &searches {

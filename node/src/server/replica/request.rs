@@ -135,7 +135,7 @@ impl<C> Replica<C> {
     }
 
     pub(super) fn answer_reads(&mut self, allowed: Vec<ReadState>, refused: Vec<u64>) {
-        let mut queries = smallvec::SmallVec::<_, 1>::with_capacity(allowed.len());
+        let mut queries = smallvec::SmallVec::<[_; 1]>::with_capacity(allowed.len());
         for read in allowed {
             debug_assert!(
                 read.index <= self.applied.index || self.deferred.is_some(),

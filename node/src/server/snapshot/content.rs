@@ -4,7 +4,6 @@
 //! and the running hash of the trace. It is encoded with postcard, and preceded by its length in 4 bytes
 //! (little-endian).
 
-use crate::undecodable::Undecodable;
 use crate::{
     kv::{self, RestoreError, Store},
     raft::Configuration,
@@ -48,7 +47,7 @@ pub fn write(
     state: &kv::Snapshot,
     snapshot: SnapshotWriter,
 ) -> Result<SnapshotMeta, StorageError> {
-    let bytes = postcard::to_vec(&(VERSION, &preamble.configuration, preamble.hash));
+    let bytes = postcard::to_stdvec(&(VERSION, &preamble.configuration, preamble.hash));
     let bytes = bytes.expect("a configuration is plain data");
     let mut output = Output { snapshot, failure: None };
     let written = output
@@ -73,7 +72,7 @@ pub fn read(snapshot: SnapshotReader) -> Result<(Preamble, Store), ContentError>
     }
     let mut bytes = vec![0; length as usize];
     input.read_exact(&mut bytes)?;
-    let damaged = |error| ContentError::Damaged(format!("the preamble: {}", Undecodable::from(error)));
+    let damaged = |error: postcard::Error| ContentError::Damaged(format!("the preamble: {error}"));
     let (version, rest) = postcard::take_from_bytes(&bytes).map_err(damaged)?;
     if version != VERSION {
         return Err(ContentError::Version(version));
