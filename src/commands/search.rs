@@ -14,7 +14,7 @@ use clap::builder::PossibleValuesParser;
 use serde::Serialize;
 use std::path::{Path, PathBuf};
 use whitewater_engine::system::missing;
-use whitewater_model::words::plural;
+use whitewater_model::{test::StartTime, words::plural};
 use whitewater_plan::{Options, TestOptions, config::Span, registry};
 use whitewater_search::series::Keep;
 use whitewater_search::{
@@ -88,6 +88,10 @@ pub fn check(budget: Span, test: &Options) -> Result<u64, Failure> {
 
 /// Searches, and returns the result with its folder.
 pub fn search(options: &SearchOptions) -> Result<(State, PathBuf), Failure> {
+    // The plans of the variants contain the date. A folder that cannot be read is reported below.
+    if let Some(start) = options.resume.as_ref().and_then(|folder| State::read(folder, None).ok()?.usual_start) {
+        start.make_usual();
+    }
     let given = registry::with_black_box(&options.test, options.black_box);
     let variants = whitewater_plan::search::variants(&given).map_err(Failure::bad_input)?;
     let usual = &variants.first().usual;
@@ -106,6 +110,7 @@ pub fn search(options: &SearchOptions) -> Result<(State, PathBuf), Failure> {
             .map_err(|error| Failure::bad_input(format!("--resume {}: {error}", folder.display())))?,
         None => State::new(usual.system.clone(), usual.seed),
     };
+    state.usual_start = Some(StartTime::usual());
     state.slice = options.slice.or(state.slice);
     variants.check_budget("budget", options.budget, state.profile.is_some())?;
     if options.resume.is_none() {

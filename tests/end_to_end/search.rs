@@ -39,12 +39,19 @@ fn a_seed_fixes_the_trials_and_a_resumed_search_continues_them() {
     let search = format!(
         "search --black-box --workload set --nemesis kill,partition,power,burst --nodes 3 --rate 30 {REPEATABLE}"
     );
-    system.run(&format!("{search} --trials 16 --out whole"), 0);
+    let day = "2031-05-06";
+    system.run(&format!("{search} --trials 16 --out whole --start-time {day}"), 0);
     let whole = log(&system.folder().join("whole"));
     assert_eq!(whole.len(), 16);
 
     let parts = system.folder().join("runs");
-    system.run(&format!("{search} --trials 5"), 0);
+    system.run(&format!("{search} --trials 5 --start-time {day}"), 0);
+    // The search now looks like one that began on the day before that date, without the option.
+    let file = parts.join("search/search.json");
+    let mut state: Value = serde_json::from_slice(&fs::read(&file).expect("a file")).expect("JSON");
+    assert!(state["usual_start"].is_string());
+    state["usual_start"] = day.into();
+    fs::write(file, state.to_string()).expect("written");
     let search = format!("{search} --resume runs/search");
     let mut endless = system.command(&format!("{search} --trials 9999")).spawn().expect("it starts");
     while log(&parts).len() < 9 {

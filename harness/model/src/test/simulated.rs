@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use std::{
     fmt,
     str::FromStr,
-    sync::LazyLock,
+    sync::OnceLock,
     time::{Duration, SystemTime},
 };
 
@@ -13,6 +13,8 @@ const DAY_S: u64 = 24 * 3600;
 /// The years 1971 to 2099. The simulator counts nanoseconds in 62 bits, and clock faults need room on both sides.
 const SUPPORTED_S: std::ops::Range<u64> = 365 * DAY_S..47_482 * DAY_S;
 const MIDNIGHT: &str = "T00:00:00Z";
+
+static USUAL_START: OnceLock<StartTime> = OnceLock::new();
 
 /// The time that wall clocks show at the start of a simulation, in seconds since 1970.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -25,8 +27,13 @@ impl StartTime {
 
     /// Returns the start of the new runs of this process. It is the same for all, because a search compares its trials.
     pub fn usual() -> StartTime {
-        static USUAL: LazyLock<StartTime> = LazyLock::new(|| StartTime::midnight_after(now_s()));
-        *USUAL
+        *USUAL_START.get_or_init(|| StartTime::midnight_after(now_s()))
+    }
+
+    /// Makes this the start of the new runs of this process, unless they have one already.
+    #[doc(hidden)]
+    pub fn make_usual(self) {
+        USUAL_START.get_or_init(|| self);
     }
 
     /// Every file and certificate that exists is older than this time, and a seed gives the same run for a whole day.

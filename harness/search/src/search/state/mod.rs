@@ -40,7 +40,7 @@ use crate::{
     shrink::NeededFeatures,
     span::Span,
     store::{read_json, replace_json},
-    test::RunSpec,
+    test::{RunSpec, StartTime},
 };
 use serde::{Deserialize, Serialize};
 use std::{
@@ -60,6 +60,10 @@ pub struct State {
     pub system: String,
     /// The seed of the first trial. Those of the others follow from it.
     pub seed: u64,
+    /// The start of its simulations without `--start-time`. It depends on the day, so a resumed search has to keep it.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub usual_start: Option<StartTime>,
     /// The part of a search on several machines that this one is.
     #[serde(default)]
     pub slice: Option<Slice>,
