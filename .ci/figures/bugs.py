@@ -106,16 +106,30 @@ class Bug:
             (target / name).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(source, target / name)
 
+    def test_digest(self, side: str) -> str:
+        """Changes with all that a search gets."""
+        version = self.versions[side]
+        packages = {name: package.key() for name, package in version.packages.items()}
+        files = {str(name): source.read_text() for name, source in self.files(side).items()}
+        return digest_of([version.arguments, packages, files])
+
     def digest(self, side: str) -> str:
         """Changes with all that decides the result of a search."""
-        version = self.versions[side]
-        parts = [
-            version.arguments,
-            {name: package.key() for name, package in version.packages.items()},
-            [[(fact, it.pattern) for fact, it in patterns] for patterns in (self.symptom.required, self.symptom.excluded)],
-            {str(name): source.read_text() for name, source in self.files(side).items()},
-        ]
-        return hashlib.sha256(json.dumps(parts, sort_keys=True).encode()).hexdigest()[:12]
+        symptom = [[(fact, it.pattern) for fact, it in patterns] for patterns in (self.symptom.required, self.symptom.excluded)]
+        return digest_of([self.test_digest(side), symptom])
+
+
+def digest_of(value: Any) -> str:
+    return hashlib.sha256(json.dumps(value, sort_keys=True).encode()).hexdigest()[:12]
+
+
+def by_test(bugs: list[Bug], side: str) -> list[tuple[Bug, ...]]:
+    """Groups the bugs that have this side. Those of a group have the same test of the same version."""
+    groups: dict[str, list[Bug]] = {}
+    for bug in bugs:
+        if side in bug.versions:
+            groups.setdefault(bug.test_digest(side), []).append(bug)
+    return [tuple(group) for group in groups.values()]
 
 
 def load_all() -> list[Bug]:

@@ -58,25 +58,26 @@ def search(options: argparse.Namespace) -> bool:
 
     # The programs take turns, so that a slow hour of the machine hits both.
     planned = [
-        searches.Search(bug, side, seed, program, options.budget, options.cpus, options.cache)
+        searches.Search(group, side, seed, program, options.budget, options.cpus, options.cache)
         for seed in dict.fromkeys(options.seeds)
-        for bug in named
-        if side in bug.versions
+        for group in bugs.by_test(named, side)
         for program in programs
     ]
     # An installation would disturb the searches beside it. The search that needs it reports a failure.
-    for package in {it.key(): it for one in planned for it in one.bug.versions[side].packages.values()}.values():
+    for package in {it.key(): it for one in planned for it in one.bugs[0].versions[side].packages.values()}.values():
         try:
             package.install(options.cache)
         except NotInstalled as error:
             print(error, file=sys.stderr)
 
     results: summary.Results = {}
-    for one, result in searches.run_all(planned, options.cpus):
-        results[one.bug.name, one.seed, programs[one.program]] = result
-        what = f"{one.bug.name}, {programs[one.program]}, seed {one.seed}"
-        print(f"{len(results)}/{len(planned)} {what}: {result.cell(is_control)} {result.note}", file=sys.stderr)
-    results = {key: results[key] for key in ((it.bug.name, it.seed, programs[it.program]) for it in planned)}
+    keys = [(bug.name, one.seed, programs[one.program]) for one in planned for bug in one.bugs]
+    for one, by_bug in searches.run_all(planned, options.cpus):
+        for name, result in by_bug.items():
+            results[name, one.seed, programs[one.program]] = result
+            what = f"{name}, {programs[one.program]}, seed {one.seed}"
+            print(f"{len(results)}/{len(keys)} {what}: {result.cell(is_control)} {result.note}", file=sys.stderr)
+    results = {key: results[key] for key in sorted(keys, key=lambda key: key[0])}
 
     if results:
         print(*summary.table(results, is_control), "", sep="\n")

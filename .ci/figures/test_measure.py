@@ -13,8 +13,17 @@ import others
 from bugs import AFFECTED, FIXED, Bug, Symptom
 from measure import chosen
 from packages import Package
-from searches import why_not_searched
-from summary import FOUND, MISSED, NOT_INSTALLED, Result, Results, table, totals
+from searches import Progress, Tally, why_not_searched
+from summary import (
+    FOUND,
+    MISSED,
+    NOT_INSTALLED,
+    NOT_SEARCHED,
+    Result,
+    Results,
+    table,
+    totals,
+)
 
 BUG = """
 title = "A write is lost"
@@ -139,6 +148,47 @@ class Symptoms(InFolder):
             self.assertIsNotNone(why_not_searched(exit_code, trials))
         for exit_code in (None, 0, 1, 4):
             self.assertIsNone(why_not_searched(exit_code, searched))
+
+
+class SharedSearch(InFolder):
+    def bug(self, name: str, text: str = BUG) -> Bug:
+        return Bug.parse(self.folder / name, text)
+
+    def progress(self, cpu_s: float, *failures: str) -> Progress:
+        return Progress(self.folder, cpu_s, cpu_s, 1, {f"run-{it}": facts(failure=it) for it in failures})
+
+    def test_only_bugs_with_the_same_files_arguments_and_packages_share_a_search(self) -> None:
+        self.write("other-file/system.toml", "")
+        loaded = [
+            self.bug("first"),
+            self.bug("other-file"),
+            self.bug("other-symptom", BUG.replace('"lost"', '"stale"')),
+            self.bug("other-version", BUG.replace("store==1", "store==0")),
+            self.bug("other-control", BUG.replace("--variant fixed", "--variant safe")),
+            self.bug("no-control", BUG.replace("fixed = ", "# ")),
+        ]
+
+        def names(side: str) -> list[list[str]]:
+            return [[bug.name for bug in group] for group in bugs.by_test(loaded, side)]
+
+        self.assertEqual(names(AFFECTED), [["first", "other-symptom", "other-control", "no-control"], ["other-file"], ["other-version"]])
+        self.assertEqual(names(FIXED), [["first", "other-symptom", "other-version"], ["other-file"], ["other-control"]])
+
+    def test_each_bug_keeps_the_time_at_which_its_symptom_first_showed(self) -> None:
+        tally = Tally([self.bug(word, BUG.replace('"lost"', f'"{word}"')) for word in ("lost", "stale", "torn")])
+        tally.look_at(self.progress(10, "stale"))
+        tally.look_at(self.progress(20, "stale", "lost"))
+        self.assertEqual([bug.name for bug in tally.waiting], ["torn"])
+        tally.miss_the_rest(self.progress(300, "stale", "lost"))
+        times = {name: (it.outcome, it.cpu_s) for name, it in tally.results.items()}
+        self.assertEqual(times, {"stale": (FOUND, 10), "lost": (FOUND, 20), "torn": (MISSED, 300)})
+        self.assertEqual(tally.results["torn"].others, ("stale", "lost"))
+
+    def test_a_search_that_fails_keeps_what_it_found_and_misses_nothing(self) -> None:
+        tally = Tally([self.bug(word, BUG.replace('"lost"', f'"{word}"')) for word in ("lost", "stale")])
+        tally.look_at(self.progress(10, "stale"))
+        tally.give_up(Result(NOT_SEARCHED))
+        self.assertEqual({name: it.outcome for name, it in tally.results.items()}, {"stale": FOUND, "lost": NOT_SEARCHED})
 
 
 class Summary(unittest.TestCase):
