@@ -1,6 +1,6 @@
 //! Tests of the disks that the harness serves, with programs that know nothing of it.
 
-use super::{ALL_FAULTS, latest, results, run, stderr, stdout, whitewater};
+use super::{ALL_FAULTS, commands::machine, latest, results, run, stderr, stdout, whitewater};
 use serde_json::Value;
 use std::{fs, path::Path};
 
@@ -167,6 +167,42 @@ fn a_node_finds_only_what_was_synced_after_a_failed_sync() {
     let found = fs::read_to_string(folder.path().join("found"));
     let found = found.unwrap_or_else(|error| panic!("{error}\n{}\n{}", stdout(&output), stderr(&output)));
     assert!(found.lines().all(|line| line.split_once(' ').is_some_and(|(found, synced)| found == synced)), "{found}");
+}
+
+/// Overwrites a part of a file that the kernel has in its cache, until a write fails or is cut short. On a busy machine, the
+/// cache can keep the refused bytes for a moment.
+const OVERWRITES: &str = r#"exec python3 -c '
+import itertools, os, time
+file = os.open("log", os.O_RDWR | os.O_CREAT)
+stored = bytes(65536)
+os.pwrite(file, stored, 0)
+os.fsync(file)
+for number in itertools.count():
+    data = bytes([1 + number % 255]) * 20000
+    try:
+        count = os.pwrite(file, data, 100)
+    except OSError:
+        count = 0
+    stored = stored[:100] + data[:count] + stored[100 + count:]
+    if count < len(data):
+        break
+    time.sleep(0.05)
+open(os.environ["WHITEWATER_NOTES"] + "/expected", "wb").write(stored)
+'"#;
+
+/// No sync could store these bytes, so the next power failure would take them from a correct program.
+#[test]
+#[ignore = "needs a sandbox, FUSE and Python"]
+fn no_program_reads_the_bytes_of_a_refused_write() {
+    let check = r#"for try in $(seq 20); do cmp log "$WHITEWATER_NOTES/expected" && exit; sleep 0.5; done; exit 1"#;
+    let full = r#"kind = "full", refuses = "every-write""#;
+    let call = |error| format!(r#"kind = "fail-call", call = "write", file = "log", error = "{error}""#);
+    for kind in [full.to_owned(), call("no-space"), call("short")] {
+        let time = r#"when = ["n1 has synced log"], start = "200ms", duration = "3s""#;
+        let fault = format!(r#"nemesis = "disk", {kind}, nodes = ["n1"], {time}"#);
+        let system = machine("", &[("singleton_driver_a", OVERWRITES), ("eventually_a", check)]).faults(&[&fault]);
+        system.test("--schedule faults.toml --time-limit 2m --end-after-faults 1s", 0);
+    }
 }
 
 /// Replaces a file again and again. When the node is started, it notes which files there are.

@@ -17,6 +17,7 @@ mod file_system;
 mod follow;
 mod journal;
 mod keeping;
+mod kernel_cache;
 mod loss;
 mod metadata;
 mod mirror;

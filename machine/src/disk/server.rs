@@ -6,6 +6,7 @@
 
 use super::{
     FileCall,
+    kernel_cache::KernelCache,
     volume::{Metadata, Volume},
     watch::{self, Reached},
 };
@@ -21,6 +22,7 @@ use std::{
     ffi::{OsStr, OsString},
     hash::{DefaultHasher, Hash, Hasher},
     io,
+    ops::Range,
     os::unix::ffi::OsStrExt,
     path::Path,
     sync::Arc,
@@ -35,7 +37,11 @@ const TTL: Duration = Duration::from_secs(3600);
 const THREADS: usize = 2;
 
 pub(super) fn mount(volume: &Arc<Volume>, path: &Path) -> io::Result<BackgroundSession> {
-    serve(Server(Arc::clone(volume)), path, THREADS, &[MountOption::DefaultPermissions])
+    let cache = KernelCache::default();
+    let server = Server { volume: Arc::clone(volume), cache: cache.clone() };
+    let session = serve(server, path, THREADS, &[MountOption::DefaultPermissions])?;
+    cache.connect(&session);
+    Ok(session)
 }
 
 pub fn serve(
@@ -60,7 +66,10 @@ fn is_killed(thread: u32) -> bool {
     watch::is_killed(thread).unwrap_or(false)
 }
 
-struct Server(Arc<Volume>);
+struct Server {
+    volume: Arc<Volume>,
+    cache: KernelCache,
+}
 
 /// A function that sends a result with a reply of this type.
 type Answer<R, T> = fn(R, Result<T, Error>);
@@ -78,12 +87,12 @@ macro_rules! answer {
 impl Server {
     /// Refuses a call that real file systems serve.
     fn refuse(&self, request: &Request, call: &'static str, error: Error) -> Error {
-        self.0.usage().note_refusal(call, request.pid());
+        self.volume.usage().note_refusal(call, request.pid());
         error
     }
 
     fn count(&self, request: &Request, call: FileCall, file: INodeNo, name: Option<&OsStr>) -> Option<(Reached, u64)> {
-        Some((self.0.count(request.pid(), call, file.0, name)?, file.0))
+        Some((self.volume.count(request.pid(), call, file.0, name)?, file.0))
     }
 
     /// Carries out an operation, and answers with its result. One that is held has a thread of its own.
@@ -93,9 +102,9 @@ impl Server {
         (answer, reply): (Answer<R, T>, R),
         work: impl FnOnce(&Volume) -> Result<T, Error> + Send + 'static,
     ) {
-        let Some((mut reached, file)) = reached else { return answer(reply, work(&self.0)) };
-        let volume = Arc::clone(&self.0);
-        self.0.in_background(move || {
+        let Some((mut reached, file)) = reached else { return answer(reply, work(&self.volume)) };
+        let volume = Arc::clone(&self.volume);
+        self.volume.in_background(move || {
             let result = volume.hold_change(&mut reached, (file, 0..0), is_killed).and_then(|_| work(&volume));
             answer(reply, result.inspect(|_| _ = reached.hold(true, is_killed)));
         });
@@ -112,15 +121,15 @@ impl Filesystem for Server {
     }
 
     fn lookup(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEntry) {
-        entry(reply, self.0.look_up(parent.0, name));
+        entry(reply, self.volume.look_up(parent.0, name));
     }
 
     fn forget(&self, _: &Request, ino: INodeNo, nlookup: u64) {
-        self.0.forget(ino.0, nlookup);
+        self.volume.forget(ino.0, nlookup);
     }
 
     fn getattr(&self, _: &Request, ino: INodeNo, _: Option<FileHandle>, reply: ReplyAttr) {
-        attributes(reply, self.0.metadata(ino.0));
+        attributes(reply, self.volume.metadata(ino.0));
     }
 
     fn setattr(
@@ -133,7 +142,7 @@ impl Filesystem for Server {
         reply: ReplyAttr,
     ) {
         let SetAttr { mode, uid, gid, size, atime, mtime, .. } = changes;
-        let shortens = size.is_some_and(|size| self.0.metadata(ino.0).is_ok_and(|file| size < file.length));
+        let shortens = size.is_some_and(|size| self.volume.metadata(ino.0).is_ok_and(|file| size < file.length));
         let reached = shortens.then(|| self.count(request, FileCall::Truncate, ino, None)).flatten();
         let change = move |metadata: &mut Metadata| {
             metadata.mode = mode.map_or(metadata.mode, |mode| metadata.file_type() | permissions(mode));
@@ -149,7 +158,7 @@ impl Filesystem for Server {
     }
 
     fn readlink(&self, _: &Request, ino: INodeNo, reply: ReplyData) {
-        answer!(reply, self.0.target(ino.0), target => reply.data(target.as_os_str().as_bytes()));
+        answer!(reply, self.volume.target(ino.0), target => reply.data(target.as_os_str().as_bytes()));
     }
 
     fn mknod(
@@ -167,7 +176,7 @@ impl Filesystem for Server {
     ) {
         let mode = type_bits(kind) | permissions(mode);
         let metadata = Metadata { device: rdev, ..Metadata::new(mode, owner.uid, owner.gid) };
-        entry(reply, self.0.make(parent.0, name, metadata));
+        entry(reply, self.volume.make(parent.0, name, metadata));
     }
 
     fn mkdir(
@@ -206,7 +215,7 @@ impl Filesystem for Server {
         reply: ReplyEntry,
     ) {
         let metadata = Metadata::new(libc::S_IFLNK | 0o777, owner.uid, owner.gid);
-        entry(reply, self.0.make_link(parent.0, name, metadata, target));
+        entry(reply, self.volume.make_link(parent.0, name, metadata, target));
     }
 
     fn rename(
@@ -220,10 +229,10 @@ impl Filesystem for Server {
         _: Option<Owner>,
         reply: ReplyEmpty,
     ) {
-        if self.0.is_killed_before((newparent.0, newname)) {
+        if self.volume.is_killed_before((newparent.0, newname)) {
             // The process can only end when its request does.
-            let volume = Arc::clone(&self.0);
-            self.0.in_background(move || {
+            let volume = Arc::clone(&self.volume);
+            self.volume.in_background(move || {
                 volume.faults.await_cut();
                 reply.error(Errno::EIO);
             });
@@ -287,11 +296,11 @@ impl Filesystem for Server {
     ) {
         let metadata = Metadata::new(libc::S_IFREG | permissions(mode), owner.uid, owner.gid);
         // The kernel takes one link away.
-        created(reply, self.0.make_unnamed(parent.0, metadata).map(|file| Metadata { links: 1, ..file }));
+        created(reply, self.volume.make_unnamed(parent.0, metadata).map(|file| Metadata { links: 1, ..file }));
     }
 
     fn flush(&self, _: &Request, ino: INodeNo, _: FileHandle, _: LockOwner, reply: ReplyEmpty) {
-        self.0.close(ino.0);
+        self.volume.close(ino.0);
         reply.ok();
     }
 
@@ -306,7 +315,7 @@ impl Filesystem for Server {
         _: Option<LockOwner>,
         reply: ReplyData,
     ) {
-        answer!(reply, self.0.read(ino.0, offset, size as usize), bytes => reply.data(&bytes));
+        answer!(reply, self.volume.read(ino.0, offset, size as usize), bytes => reply.data(&bytes));
     }
 
     fn write(
@@ -324,12 +333,21 @@ impl Filesystem for Server {
         // No program waits for the writes that come from memory maps.
         let is_call = !flags.contains(WriteFlags::FUSE_WRITE_CACHE);
         let reached = is_call.then(|| self.count(request, FileCall::Write, ino, None)).flatten();
-        let Some((mut reached, file)) = reached else { return written(reply, write(&self.0, ino.0, offset, data)) };
-        let (volume, data) = (Arc::clone(&self.0), data.to_vec());
-        self.0.in_background(move || {
+        let Some((mut reached, file)) = reached else {
+            let count = write(&self.volume, ino.0, offset, data);
+            // What a memory map has written stays in the cache, as it does after a failed writeback.
+            if is_call {
+                self.cache.forget(&self.volume, ino.0, unwritten(offset, data, count));
+            }
+            return written(reply, count);
+        };
+        let (volume, cache, data) = (Arc::clone(&self.volume), self.cache.clone(), data.to_vec());
+        self.volume.in_background(move || {
             let part = volume.hold_change(&mut reached, (file, offset..offset + data.len() as u64), is_killed);
             let taken = part.map(|part| &data[..part.map_or(data.len(), |count| count as usize)]);
-            written(reply, taken.and_then(|data| write(&volume, file, offset, data)));
+            let count = taken.and_then(|data| write(&volume, file, offset, data));
+            cache.forget(&volume, file, unwritten(offset, &data, count));
+            written(reply, count);
         });
     }
 
@@ -343,7 +361,7 @@ impl Filesystem for Server {
         mode: FallocateFlags,
         reply: ReplyEmpty,
     ) {
-        match self.0.allocate(ino.0, offset..offset + length, mode.bits()) {
+        match self.volume.allocate(ino.0, offset..offset + length, mode.bits()) {
             // The disk below has no holes.
             Err(error @ Error::EOPNOTSUPP) => reply.error(code(self.refuse(request, "fallocate", error))),
             allocated => empty(reply, allocated),
@@ -352,15 +370,15 @@ impl Filesystem for Server {
 
     fn lseek(&self, _: &Request, ino: INodeNo, _: FileHandle, offset: u64, whence: fuser::Whence, reply: ReplyLseek) {
         let whence = if whence == fuser::Whence::Hole { Whence::SeekHole } else { Whence::SeekData };
-        answer!(reply, self.0.seek(ino.0, offset.cast_signed(), whence), offset => reply.offset(offset.cast_unsigned()));
+        answer!(reply, self.volume.seek(ino.0, offset.cast_signed(), whence), offset => reply.offset(offset.cast_unsigned()));
     }
 
     fn getxattr(&self, _: &Request, ino: INodeNo, name: &OsStr, size: u32, reply: ReplyXattr) {
-        sized(reply, size, self.0.attribute(ino.0, name));
+        sized(reply, size, self.volume.attribute(ino.0, name));
     }
 
     fn listxattr(&self, _: &Request, ino: INodeNo, size: u32, reply: ReplyXattr) {
-        sized(reply, size, self.0.attribute_names(ino.0));
+        sized(reply, size, self.volume.attribute_names(ino.0));
     }
 
     fn setxattr(
@@ -374,11 +392,11 @@ impl Filesystem for Server {
         _: bool,
         reply: ReplyEmpty,
     ) {
-        empty(reply, self.0.set_attribute(ino.0, name, Some(value), flags.bits()));
+        empty(reply, self.volume.set_attribute(ino.0, name, Some(value), flags.bits()));
     }
 
     fn removexattr(&self, _: &Request, ino: INodeNo, name: &OsStr, reply: ReplyEmpty) {
-        empty(reply, self.0.set_attribute(ino.0, name, None, libc::XATTR_REPLACE));
+        empty(reply, self.volume.set_attribute(ino.0, name, None, libc::XATTR_REPLACE));
     }
 
     fn ioctl(
@@ -404,16 +422,18 @@ impl Filesystem for Server {
 
     /// A sync that takes long has a thread of its own, and delays no other request.
     fn fsync(&self, request: &Request, file: INodeNo, _: FileHandle, is_data_only: bool, reply: ReplyEmpty) {
-        let volume = Arc::clone(&self.0);
+        let volume = Arc::clone(&self.volume);
         let is_slow = volume.faults.are_syncs_slow();
         let mut sync = volume.begin_sync(file.0, is_data_only);
         // The kernel makes some requests for no thread.
         sync.thread = Some(request.pid()).filter(|thread| *thread != 0);
         if let Some((mut reached, _)) = self.count(request, FileCall::Sync, file, None) {
-            return self.0.in_background(move || empty(reply, volume.finish_held_sync(sync, &mut reached, is_killed)));
+            return self
+                .volume
+                .in_background(move || empty(reply, volume.finish_held_sync(sync, &mut reached, is_killed)));
         }
         let finish = move || empty(reply, volume.finish_sync(sync));
-        if is_slow { self.0.in_background(finish) } else { finish() }
+        if is_slow { self.volume.in_background(finish) } else { finish() }
     }
 
     fn fsyncdir(&self, request: &Request, ino: INodeNo, handle: FileHandle, _: bool, reply: ReplyEmpty) {
@@ -423,7 +443,7 @@ impl Filesystem for Server {
     fn readdir(&self, _: &Request, ino: INodeNo, _: FileHandle, offset: u64, mut reply: ReplyDirectory) {
         let own = |name: &str, position| (position, ino.0, FileType::Directory, OsString::from(name));
         let mut entries = vec![own(".", 1), own("..", 2)];
-        for (name, file) in self.0.list(ino.0) {
+        for (name, file) in self.volume.list(ino.0) {
             entries.push((position(&name), file.number, file_type(&file), name));
         }
         entries.sort_by_key(|(position, ..)| *position);
@@ -436,9 +456,9 @@ impl Filesystem for Server {
     }
 
     fn statfs(&self, _: &Request, _: INodeNo, reply: ReplyStatfs) {
-        let has_space = self.0.report_space();
+        let has_space = self.volume.report_space();
         let free = |blocks| if has_space { blocks } else { 0 };
-        match statvfs(&self.0.backing.folder) {
+        match statvfs(&self.volume.backing.folder) {
             Ok(below) => reply.statfs(
                 below.blocks(),
                 free(below.blocks_free()),
@@ -460,6 +480,11 @@ fn write(volume: &Volume, file: u64, offset: u64, data: &[u8]) -> Result<usize, 
         Some(count) => volume.write_admitted(file, offset, &data[..count]).map(|()| count),
         None => volume.write(file, offset, data).map(|()| data.len()),
     }
+}
+
+/// Returns the offsets of the bytes that a write with this result has left out.
+fn unwritten(offset: u64, data: &[u8], count: Result<usize, Error>) -> Range<u64> {
+    offset + count.unwrap_or(0) as u64..offset + data.len() as u64
 }
 
 /// Returns the position of a name in its directory. It stays the same while other names come and go, so that a program
