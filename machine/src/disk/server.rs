@@ -335,7 +335,7 @@ impl Filesystem for Server {
         let reached = is_call.then(|| self.count(request, FileCall::Write, ino, None)).flatten();
         let Some((mut reached, file)) = reached else {
             let count = write(&self.volume, ino.0, offset, data);
-            // What a memory map has written stays in the cache, as it does after a failed writeback.
+            // Linux keeps the pages of a memory map in its cache after a failed writeback, so this disk does, too.
             if is_call {
                 self.cache.forget(&self.volume, ino.0, unwritten(offset, data, count));
             }
