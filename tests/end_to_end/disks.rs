@@ -205,6 +205,35 @@ fn no_program_reads_the_bytes_of_a_refused_write() {
     }
 }
 
+/// Appends whole pages until that fails, and then writes behind the refused ones, which leaves a hole.
+const APPENDS: &str = r#"exec python3 -c '
+import os, time
+file = os.open("log", os.O_RDWR | os.O_CREAT)
+os.fsync(file)
+def appends(data, offset):
+    time.sleep(0.05)
+    try:
+        return os.pwrite(file, data, offset) == len(data)
+    except OSError:
+        return False
+stored = b""
+while appends(b"a" * 8192, len(stored)):
+    stored += b"a" * 8192
+while not appends(b"b", len(stored) + 8192):
+    pass
+open(os.environ["WHITEWATER_NOTES"] + "/expected", "wb").write(stored + bytes(8192) + b"b")
+'"#;
+
+#[test]
+#[ignore = "needs a sandbox, FUSE and Python"]
+fn a_refused_append_does_not_fill_a_later_hole() {
+    let check = r#"for try in $(seq 20); do cmp log "$WHITEWATER_NOTES/expected" && exit; sleep 0.5; done; exit 1"#;
+    let time = r#"when = ["n1 has synced log"], start = "200ms", duration = "2s""#;
+    let fault = format!(r#"nemesis = "disk", kind = "full", refuses = "every-write", nodes = ["n1"], {time}"#);
+    let system = machine("", &[("singleton_driver_a", APPENDS), ("eventually_a", check)]).faults(&[&fault]);
+    system.test("--schedule faults.toml --time-limit 2m --end-after-faults 1s", 0);
+}
+
 /// Replaces a file again and again. When the node is started, it notes which files there are.
 const REPLACED: &str = r#"
 import os, sys, threading, time

@@ -5,7 +5,9 @@
 
 use super::volume::Volume;
 use fuser::{BackgroundSession, INodeNo, Notifier};
+use nix::libc;
 use std::{
+    io,
     ops::Range,
     sync::{Arc, OnceLock, mpsc},
     time::Duration,
@@ -27,19 +29,33 @@ impl KernelCache {
     }
 
     /// Makes the kernel read these bytes from the disk again. Must precede the answer to their write.
-    pub fn forget(&self, volume: &Volume, file: u64, refused: Range<u64>) {
-        // No read gets the bytes behind the end of the file.
-        let is_readable = !refused.is_empty() && volume.metadata(file).is_ok_and(|it| refused.start < it.length);
-        if !is_readable {
+    pub fn forget(&self, volume: &Arc<Volume>, file: u64, refused: Range<u64>) {
+        let Some(notifier) = self.notifier.get().cloned() else { return };
+        if refused.is_empty() {
             return;
         }
-        let Some(notifier) = self.notifier.get().cloned() else { return };
+        // No read gets the bytes behind the end of the file until a later write extends it, so that answer need not wait.
+        let is_readable = volume.metadata(file).is_ok_and(|it| refused.start < it.length);
         let (done, removal) = mpsc::channel::<()>();
+        let owner = Arc::downgrade(volume);
         volume.in_background(move || {
             let (offset, count) = (refused.start.cast_signed(), (refused.end - refused.start).cast_signed());
-            let _unmounted = notifier.inval_inode(INodeNo(file), offset, count);
+            if let Err(error) = notifier.inval_inode(INodeNo(file), offset, count)
+                && !is_unmounted(&error)
+                && let Some(volume) = owner.upgrade()
+            {
+                volume.error.note(&error);
+            }
             drop(done);
         });
-        let _ended_or_blocked = removal.recv_timeout(WAIT_MAX);
+        if is_readable {
+            let _ended_or_blocked = removal.recv_timeout(WAIT_MAX);
+        }
     }
+}
+
+/// Returns whether a notification has failed because the file system is gone, and its cache with it. Kernels differ
+/// in the code for that.
+fn is_unmounted(error: &io::Error) -> bool {
+    matches!(error.raw_os_error(), Some(libc::EINVAL | libc::ENODEV | libc::ECONNABORTED | libc::ENOTCONN))
 }
