@@ -14,6 +14,7 @@ use whitewater_model::{
     checker::Results,
     labels::NodeLabels,
     store::{RunDir, read_json},
+    verdict::Evidence,
 };
 use whitewater_search::search::{Case, Finding};
 
@@ -110,10 +111,16 @@ impl Member<'_> {
 
     /// Returns words for the faults that had begun before it in its run.
     pub fn faults(&self, search: &Path) -> Option<String> {
-        let mut faults = read_json::<Results>(&self.run(search).results()).ok()?.faults;
-        faults.retain(|fault| {
-            fault.started.is_some_and(|start| self.case().observed.time.is_none_or(|time| start <= time))
-        });
+        let run = self.run(search);
+        let results: Results = read_json(&run.results()).ok()?;
+        let (mut faults, time) = match Evidence::read(&run, &results).deciding_control(&run) {
+            Some(control) => {
+                let shown = RunDir::new(run.path().join(&control.folder));
+                (read_json::<Results>(&shown.results()).ok()?.faults, control.time)
+            }
+            None => (results.faults, self.case().observed.time),
+        };
+        faults.retain(|fault| fault.started.is_some_and(|start| time.is_none_or(|time| start <= time)));
         let kinds = Vec::from_iter(BTreeSet::from_iter(faults.iter().map(|fault| fault.nemesis.clone())));
         let number = plural(faults.len() as u64, "fault", "faults");
         let doubt = if self.finding.is_shrunk || faults.len() == 1 { "" } else { "; it may not need them all" };
@@ -122,6 +129,6 @@ impl Member<'_> {
             1..=FAULTS_MAX => format!("after {number}: {}{doubt}", Vec::from_iter(faults.iter().map(named)).join("; ")),
             _ => format!("after {number} ({}){doubt}", listed(&kinds)),
         };
-        Some(NodeLabels::read(&self.run(search)).apply(&words))
+        Some(NodeLabels::read(&run).apply(&words))
     }
 }

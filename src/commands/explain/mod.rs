@@ -11,10 +11,11 @@ mod timeline;
 use crate::{Failure, cli::ExplainOptions, commands::carry_out::render, exit::Exit};
 use original::Original;
 use reports::{Explanation, Inquiry, Question, text::from_here, wrap::beside};
-use std::{panic::resume_unwind, thread, time::Duration};
+use std::{panic::resume_unwind, path::PathBuf, thread, time::Duration};
 use whitewater_model::{
     parallel::threads,
-    store::{RunDir, folder_of, missing},
+    store::{RunDir, folder_of, missing, read_json},
+    verdict::Evidence,
 };
 
 struct Explainer<'a> {
@@ -37,7 +38,17 @@ pub fn run(options: &ExplainOptions) -> Result<Exit, Failure> {
         (None, Some(key)) => Question::Key(key.clone()),
         (None, None) => Question::Run,
     };
-    let name = from_here(&options.run).display().to_string();
+    let (run, path) = match control_of(&run, &question) {
+        Some(folder) => {
+            eprintln!(
+                "A second run of this test has shown the failure. This explains that run, in the folder `{}`.",
+                folder.display()
+            );
+            (RunDir::new(run.path().join(&folder)), run.path().join(folder))
+        }
+        None => (run, options.run.clone()),
+    };
+    let name = from_here(&path).display().to_string();
     let mut explainer =
         Explainer { run, name, question, budget: options.budget.map(|budget| budget.0), options, original: None };
     if !options.follow.is_empty() || options.capture.is_some() {
@@ -58,6 +69,15 @@ pub fn run(options: &ExplainOptions) -> Result<Exit, Failure> {
         if options.verbose { explanation.text() + &explanation.details() } else { explanation.text() }
     })?;
     Ok(Exit::Valid)
+}
+
+/// Returns the folder of the control run that has the failure to be explained. The first run has faults that it does not need.
+fn control_of(run: &RunDir, question: &Question) -> Option<PathBuf> {
+    if !matches!(question, Question::Run) {
+        return None;
+    }
+    let results = read_json(&run.results()).ok()?;
+    Some(Evidence::read(run, &results).deciding_control(run)?.folder.clone())
 }
 
 fn warn(effect: &str, failure: &Failure) {

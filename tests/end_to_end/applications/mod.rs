@@ -179,6 +179,17 @@ fn a_supervised_worker_may_end_at_any_time_but_fail_only_after_a_fault() {
 
 #[test]
 #[ignore = "needs a sandbox and Python"]
+fn no_fault_is_blamed_for_a_failure_that_a_control_run_shows() {
+    let scripts = [("serial_driver_a", ""), ("eventually_a", "sleep 55")];
+    let system = application(WORKER, &scripts, "echo up; sleep 45; exit 1").faults(&[POWER]);
+    system.simulate(OPTIONS, 1);
+    let said = system.run("explain", 0);
+    assert_has(&said, &["This explains that run, in the folder `without-faults`"]);
+    assert!(!said.contains("power"), "{said}");
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
 fn doctor_suggests_a_dependency_and_bears_a_long_driver() {
     let server = "node = { command = ['python3', '-m', 'http.server'], ready = 'tcp:8000' }\ntest.nodes = 1";
     let said = machine(server, &[("serial_driver_a", "sleep 3")]).run("doctor --system system.toml", 0);

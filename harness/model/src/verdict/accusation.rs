@@ -12,6 +12,7 @@ use crate::{
     test::{Commands, HEALTH},
 };
 use serde::{Deserialize, Serialize};
+use std::{collections::BTreeSet, path::PathBuf};
 
 /// The name of the count of the violations whose summary is a message of the command. They come first.
 pub const MESSAGES: &str = "messages";
@@ -41,6 +42,20 @@ pub struct Origin {
     /// The signal or the exit code with which it has ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub status: Option<String>,
+    /// Set if a control run has shown it. The faults of the first run are then not its cause.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub control: Option<InControlRun>,
+}
+
+/// Where and when a control run has shown a failure.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct InControlRun {
+    /// Relative to the folder of the first run.
+    pub folder: PathBuf,
+    /// In ns since the start of the control run's workload, if it is known.
+    pub time: Option<u64>,
+    /// The nemeses of the control run whose faults had begun by then.
+    pub nemeses: BTreeSet<String>,
 }
 
 impl Accusation {
@@ -108,7 +123,14 @@ impl Accusation {
 
 impl Origin {
     pub fn new(identity: Identity, node: Option<&str>) -> Origin {
-        Origin { identity, node: node.map(str::to_owned), process: None, said: String::new(), status: None }
+        Origin {
+            identity,
+            node: node.map(str::to_owned),
+            process: None,
+            said: String::new(),
+            status: None,
+            control: None,
+        }
     }
 
     /// Returns the origin of a violation that operations or messages prove.

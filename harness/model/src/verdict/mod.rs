@@ -31,7 +31,7 @@ mod stored;
 mod topic;
 mod trouble;
 
-pub use accusation::{Accusation, Judged, MESSAGES, Origin};
+pub use accusation::{Accusation, InControlRun, Judged, MESSAGES, Origin};
 pub use end::{End, EndFacts, FailedTest, excused_commands, has_outcome, summary_of_commands};
 pub use gap::{Gap, GapKind, Weight};
 pub use identity::{

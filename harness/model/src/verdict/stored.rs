@@ -1,6 +1,6 @@
 //! The evidence in the folder of a run.
 
-use super::{Accusation, Evidence, Identity, Reason, judge};
+use super::{Accusation, Evidence, Identity, InControlRun, Reason, judge};
 use crate::{
     checker::Results,
     store::{RunDir, Subject, read_json, replace_json},
@@ -41,5 +41,11 @@ impl Evidence {
         let Kept { subject, identity } = read_json(&run.subject()).ok()?;
         let named = self.accusations.iter().filter(|it| it.checker == subject.checker && it.summary == subject.summary);
         named.min_by_key(|it| identity.as_ref() != Some(&it.origin.identity))
+    }
+
+    /// Returns the control run that has shown the failure for which this run was kept, or else its first one.
+    pub fn deciding_control(&self, run: &RunDir) -> Option<&InControlRun> {
+        let failure = self.subject(run).or_else(|| self.standing().first().copied())?;
+        failure.origin.control.as_ref()
     }
 }

@@ -3,8 +3,10 @@
 use super::doubts::Control;
 use crate::{
     checker::{CheckResult, Results, Verdict, Violation, Witness},
-    verdict::{Accusation, Evidence, Gap, GapKind, Weight},
+    search::nemeses_before,
+    verdict::{Accusation, Evidence, Gap, GapKind, InControlRun, Origin, Weight},
 };
+use std::path::PathBuf;
 
 /// The part of a test that its control run lacks.
 #[derive(Clone, Copy, PartialEq)]
@@ -30,8 +32,17 @@ impl Without {
     }
 }
 
-/// Adds the violations and the failed recovery of a control run. Returns whether there was any. Other limits are left out,
-/// because a busy machine may miss them.
+fn place_of(failure: &Accusation, control: &Control, without: Without) -> InControlRun {
+    let folder = PathBuf::from(without.folder());
+    match &failure.origin.control {
+        // A run with later checks has control runs of its own.
+        Some(inner) => InControlRun { folder: folder.join(&inner.folder), ..inner.clone() },
+        None => InControlRun { folder, time: failure.time, nemeses: nemeses_before(failure, &control.results) },
+    }
+}
+
+/// Adds the violations and the failed recovery of a control run, and marks those of the test that need no faults. Returns
+/// whether the control run has to be kept for that. Other limits are left out, because a busy machine may miss them.
 pub(super) fn adopt(control: &Control, without: Without, evidence: &mut Evidence, results: &mut Results) -> bool {
     let folder = without.folder();
     let (place, fact) = match without {
@@ -44,14 +55,20 @@ pub(super) fn adopt(control: &Control, without: Without, evidence: &mut Evidence
     let mut failures = control.evidence.standing();
     failures.retain(|failure| !failure.is_limit() || failure.symptom().is_of_recovery());
     failures.retain(|failure| !control.evidence.may_follow_from_checks(failure));
+    let has_failed = without == Without::Faults && !failures.is_empty();
+    if has_failed {
+        evidence.control_run = Some(folder.to_owned());
+        for own in &mut evidence.accusations {
+            let same = failures.iter().find(|failure| own.is_same_bug(failure));
+            own.origin.control = same.map(|failure| place_of(failure, control, without));
+        }
+    }
     failures.retain(|failure| !evidence.standing().iter().any(|own| own.is_same_bug(failure)));
     for failure in &failures {
         let summary = format!("{} ({place})", failure.summary);
+        let origin = Origin { control: Some(place_of(failure, control, without)), ..failure.origin.clone() };
         // Its times and its operations are those of another history.
-        evidence.accusations.push(Accusation { summary: summary.clone(), time: None, ..(*failure).clone() });
-        if without == Without::Faults {
-            evidence.control_run = Some(folder.to_owned());
-        }
+        evidence.accusations.push(Accusation { summary: summary.clone(), time: None, origin, ..(*failure).clone() });
         let Some(own) = control.results.checkers.get(&failure.checker) else { continue };
         let original = own.violations.iter().find(|violation| violation.summary == failure.summary);
         let mut explanation = vec![format!("{fact}. The folder `{folder}` of this run has that run.")];
@@ -73,5 +90,5 @@ pub(super) fn adopt(control: &Control, without: Without, evidence: &mut Evidence
         );
         evidence.gaps.push(Gap::new(GapKind::Operations, Weight::Warning, sentence));
     }
-    !failures.is_empty()
+    has_failed || !failures.is_empty()
 }

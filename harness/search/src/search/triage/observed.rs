@@ -13,6 +13,20 @@ use std::collections::BTreeSet;
 /// An outage counts from the last success, so the fault that causes it begins a little later: within this time.
 const ONSET_NS: u64 = 500_000_000;
 
+/// Returns the time by which the cause of a failure had begun.
+fn onset(failure: &Accusation) -> Option<u64> {
+    let delay = if failure.checker == AvailabilityRule.name() { ONSET_NS } else { 0 };
+    failure.time.map(|time| time + delay)
+}
+
+/// Returns the nemeses that may have caused a failure of the run with these results.
+pub(crate) fn nemeses_before(failure: &Accusation, results: &Results) -> BTreeSet<String> {
+    match &failure.origin.control {
+        Some(control) => control.nemeses.clone(),
+        None => nemeses_until(results, onset(failure)),
+    }
+}
+
 /// One symptom in one trial.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Observed {
@@ -36,17 +50,16 @@ impl Observed {
 
     fn new(accusation: &Accusation, evidence: &Evidence, results: &Results, variant: Option<&str>) -> Observed {
         let Accusation { checker, summary, origin, .. } = accusation;
-        let time = accusation.time.map(|time| time + if checker == AvailabilityRule.name() { ONSET_NS } else { 0 });
         let mut violations = results.checkers.get(checker).into_iter().flat_map(|result| &result.violations);
         let violation = violations.find(|it| it.summary == *summary && it.time == accusation.time);
         Observed {
             identity: origin.identity.clone(),
-            signature: Signature { kind: origin.identity.to_string(), nemeses: nemeses_until(results, time) },
+            signature: Signature { kind: origin.identity.to_string(), nemeses: nemeses_before(accusation, results) },
             earlier_kind: evidence.kind_in_words(accusation, violation.map_or(&[], |it| &it.explanation)),
             symptom: accusation.symptom(),
             variant: variant.map(str::to_owned),
             summary: summary.clone(),
-            time,
+            time: onset(accusation),
         }
     }
 
