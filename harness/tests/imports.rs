@@ -520,6 +520,8 @@ const NAMES_ALLOWED: &[(&str, &str)] = &[
     ("machine/src/disk/node_disk.rs", "disk"),
     ("reports/src/html/history.rs", "reset"),
     ("src/cli.rs", "partition"),
+    // The class of an element of the page.
+    ("reports/src/html/path.rs", "answer"),
     // The label of each line about a node that was started again.
     ("reports/src/explanation/story/text.rs", "restart"),
     // A field of a message or of a file.
@@ -533,9 +535,9 @@ const NAMES_ALLOWED: &[(&str, &str)] = &[
     ("checker/src/invariants", "late lost"),
     ("reports/src/html", "lost"),
     ("reports/src/explanation/crash/step.rs", "lost"),
-    // A setting, and a field of a request for a vote.
+    // A setting, and words in the messages of Raft.
     ("plan/inner/src/planner.rs", "rate"),
-    ("checker/src/raft_messages/decode/json/mod.rs", "transfer"),
+    ("checker/src/raft_messages/decode/json/mod.rs", "answer transfer"),
     // A key of a system file, a device, an option, and the default nemeses of a test without a workload.
     ("harness/systems/src/described/lifecycle.rs", "clients"),
     ("machine/src/world/sandbox/container/root.rs", "full"),

@@ -149,8 +149,15 @@ pub fn checksum_errors(host: Ipv4Addr) -> io::Result<u64> {
 
 /// Returns the addresses to which a process is connected. That takes fewer calls than a search in `/proc/net/tcp`.
 pub fn peers(pid: u32) -> Vec<SocketAddr> {
-    let text = std::fs::read_to_string(format!("/proc/{pid}/peers")).unwrap_or_default();
-    text.lines().filter_map(|line| line.parse().ok()).collect()
+    connections(pid).into_iter().map(|[_, peer]| peer).collect()
+}
+
+/// Returns the local and the remote address of each of these connections.
+#[doc(hidden)]
+pub fn connections(pid: u32) -> Vec<[SocketAddr; 2]> {
+    let text = std::fs::read_to_string(format!("/proc/{pid}/connections")).unwrap_or_default();
+    let pairs = text.lines().filter_map(|line| line.split_once(' '));
+    pairs.filter_map(|(local, peer)| Some([local.parse().ok()?, peer.parse().ok()?])).collect()
 }
 
 /// Changes the clocks of a host. Its sleeps and timers follow them.

@@ -8,7 +8,7 @@
 //! | --- | --- |
 //! | `kernel` | the threads, processes, files and timers of a simulation, and the loop that runs them |
 //! | `calls` | serves system calls, a family in each file |
-//! | `net` | TCP and UDP, as pure functions of calls, packets and time |
+//! | `net`, `tcp` | sockets and their protocols, as pure functions of calls, packets and time |
 //! | `linux` | ptrace, seccomp and the other interfaces of the real kernel |
 //! | `cpu` | all that depends on the processor; only this module and `linux` have `unsafe` code |
 //! | [`guest`] | lets a program inside connect hosts, change their clocks, watch their disks, and hold or preempt their threads |
@@ -38,6 +38,8 @@ mod refusal;
 mod runtime;
 mod simulation;
 mod stacks;
+#[doc(hidden)]
+pub mod tcp;
 #[doc(hidden)]
 pub mod timeline;
 

@@ -15,7 +15,7 @@ use whitewater_plan::{registry::SYSTEMS, start_command};
 /// Options of `init`.
 #[derive(Debug, clap::Args)]
 pub struct InitOptions {
-    /// The example: postgres, mongodb, rabbitmq, pysyncobj, galera, hashicorp-raft, sqlite, worker or compose. Any other single word is the folder for the small
+    /// The example: postgres, mongodb, rabbitmq, pysyncobj, galera, hashicorp-raft, sqlite, worker, compose or s3. Any other single word is the folder for the small
     /// example mykv, which is the default
     #[arg(value_name = "NAME")]
     pub name: Option<PathBuf>,
@@ -234,6 +234,26 @@ const REAL_SYSTEMS: &[Example] = &[
             },
         ],
         preparation: Some(Preparation::Command("docker pull python:3-slim")),
+    },
+    Example {
+        name: "s3",
+        test: "search --fail-fast",
+        system_name: "s3.toml",
+        system: text!("s3/s3.toml"),
+        files: &[
+            File { path: "ledger.py", text: text!("s3/ledger.py"), purpose: "keeps a ledger in S3, with an error" },
+            File {
+                path: "commands/parallel_driver_append.py",
+                text: text!("s3/commands/parallel_driver_append.py"),
+                purpose: "appends entries under faults",
+            },
+            File {
+                path: "commands/eventually_stored.py",
+                text: text!("s3/commands/eventually_stored.py"),
+                purpose: "checks that the ledger has what its callers were told",
+            },
+        ],
+        preparation: Some(Preparation::Command("micromamba create -y -p ./env -c conda-forge minio-server boto3")),
     },
 ];
 

@@ -19,6 +19,7 @@ mod restart_order;
 pub(crate) mod restarts;
 pub(crate) mod stop;
 mod tail;
+mod told_errors;
 
 pub(crate) use tail::Tail;
 

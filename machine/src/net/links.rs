@@ -1,6 +1,7 @@
 //! The interface through which a nemesis cuts, resets and disturbs links. Each world implements it.
 
-use super::{ClientProxyCounters, LinkTable};
+use super::{AnswerRule, ClientProxyCounters, Interception, LinkTable};
+use simulator::message::Sample;
 use std::ops::Deref;
 
 /// The links between the nodes of a cluster, which are those of the [`LinkTable`], and the links between clients and
@@ -19,4 +20,16 @@ pub trait Links: Deref<Target = LinkTable> + Send + Sync {
 
     /// Returns what the links between clients and these nodes have counted since the start.
     fn client_counters(&self, nodes: &[String]) -> ClientProxyCounters;
+
+    /// Gives HTTP requests other answers. Only a switch can.
+    #[doc(hidden)]
+    fn intercept(&self, _rule: AnswerRule) -> Option<Interception> {
+        None
+    }
+
+    /// Returns a sample of the HTTP requests that such rules have seen.
+    #[doc(hidden)]
+    fn seen_requests(&self) -> Sample {
+        Sample::default()
+    }
 }

@@ -34,6 +34,8 @@ pub use links::Links;
 pub use message_wire::MessageWire;
 pub use rule::{Distribution, Rule, RuleId};
 pub use seen::{Passage, SeenMessage};
+#[doc(hidden)]
+pub use switch::intercept::{AnswerRule, Hit, Interception, Progress, Reach, Spared};
 pub use switch::{Subnet, Switch};
 pub use table::LinkTable;
 pub(crate) use table::SetDirect;

@@ -108,6 +108,8 @@ pub(super) struct LinkState {
     pub rules_removed: u64,
     /// How often the connections of the link were reset by a fault.
     pub resets: u64,
+    /// The number of reasons for which the switch has to see all packets.
+    pub detours: u32,
     /// The power of the machines at both ends. Only a switch obeys it.
     pub sender: Supply,
     pub receiver: Supply,
@@ -117,11 +119,27 @@ impl LinkState {
     /// Returns whether no fault can affect the next message. A reset hits each connection when it sends something, which
     /// may be much later.
     fn is_healthy(&self) -> bool {
-        self.cuts == 0 && self.rules.is_empty() && self.resets == 0 && self.has_power()
+        self.cuts == 0 && self.rules.is_empty() && self.resets == 0 && self.detours == 0 && self.has_power()
     }
 
     pub fn has_power(&self) -> bool {
         self.sender == Supply::On && self.receiver == Supply::On
+    }
+}
+
+/// Keeps the direct ways of some links closed.
+pub(super) struct Detour(Vec<Arc<SharedLink>>);
+
+impl Detour {
+    pub fn new(links: Vec<Arc<SharedLink>>) -> Detour {
+        links.iter().for_each(|link| link.change(|state| state.detours += 1));
+        Detour(links)
+    }
+}
+
+impl Drop for Detour {
+    fn drop(&mut self) {
+        self.0.iter().for_each(|link| link.change(|state| state.detours -= 1));
     }
 }
 

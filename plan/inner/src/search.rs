@@ -48,6 +48,8 @@ pub fn variants(given: &Options) -> Result<Variants, String> {
             Err(error) => left_out.push((name, error)),
         }
     }
+    let has_others = spaces.len() > 1;
+    spaces.iter_mut().for_each(|space| space.has_others = has_others);
     if spaces.is_empty() { Err(left_out.swap_remove(0).1) } else { Ok(Variants { spaces, left_out }) }
 }
 

@@ -1,5 +1,6 @@
 //! The result of a search as text, and in the files of its folder.
 
+mod answers;
 mod branches;
 mod entry;
 mod functions;

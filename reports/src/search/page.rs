@@ -83,6 +83,7 @@ pub fn page(state: &State, folder: &Path, coverage: Option<&super::functions::Co
             @if !state.variants.is_empty() { (tallies(["variant", "trials", "judged"], &state.variants)) }
         }
         @for table in super::points::tables(state) { (table.section()) }
+        (super::answers::section(state))
         (moments(state))
         @if let Some(coverage) = coverage { (coverage.section()) }
     };

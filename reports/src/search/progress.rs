@@ -2,7 +2,6 @@
 
 use crate::text::count;
 use maud::{Markup, html};
-use std::collections::BTreeMap;
 use whitewater_search::search::{Points, State, Tally};
 
 /// Fewer tries do not show the speed of a share.
@@ -29,10 +28,10 @@ impl Share {
         Share { name, tried, all, open: all - tried }
     }
 
-    fn of_tallies(name: &'static str, tallies: &BTreeMap<String, Tally>) -> Share {
-        let tried = tallies.values().filter(|tally| tally.worked > 0).count();
-        let open = tallies.values().filter(|tally| tally.worked == 0 && !tally.is_hopeless()).count();
-        Share { name, tried, all: tallies.len(), open }
+    fn of_tallies<'a>(name: &'static str, tallies: impl Iterator<Item = &'a Tally> + Clone) -> Share {
+        let tried = tallies.clone().filter(|tally| tally.worked > 0).count();
+        let open = tallies.clone().filter(|tally| tally.worked == 0 && !tally.is_hopeless()).count();
+        Share { name, tried, all: tallies.count(), open }
     }
 
     fn words(&self) -> String {
@@ -52,8 +51,8 @@ impl Progress {
         let none = Points::default();
         let features = &coverage.features;
         let mut shares = vec![
-            Share::of_tallies("plain faults of roles", &coverage.plain_faults),
-            Share::of_tallies("kinds of faults", &coverage.faults),
+            Share::of_tallies("plain faults of roles", coverage.plain_faults.values()),
+            Share::of_tallies("kinds of faults", coverage.faults.values()),
             of_points("crash points", if ruled_out.is_some() { &none } else { &coverage.points }),
             Share::new(
                 "pairs of features",
@@ -61,6 +60,7 @@ impl Progress {
                 features.possible_pairs,
             ),
             of_points("kinds of messages", &coverage.messages),
+            Share::of_tallies("answers to HTTP requests", coverage.all_answers()),
             Share::new(
                 "scenarios",
                 coverage.scenarios.values().filter(|trials| **trials > 0).count(),

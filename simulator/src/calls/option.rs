@@ -6,7 +6,8 @@ use crate::{
     clock::MILLISECOND,
     kernel::{Descriptor, FileId, Kernel, Kind, Reply, Stop},
     linux::{Buffer, Pointer, ResultBuffer, Unpadded, descriptor},
-    net::{BUFFER_BYTES_MAX, DATAGRAM_BUFFER_BYTES, KeepAlive, Options, STREAM_RECEIVE_BYTES, STREAM_SEND_BYTES},
+    net::{BUFFER_BYTES_MAX, DATAGRAM_BUFFER_BYTES, Options, STREAM_RECEIVE_BYTES, STREAM_SEND_BYTES},
+    tcp::KeepAlive,
 };
 use nix::libc::*;
 use std::{

@@ -3,7 +3,7 @@
 
 use super::{FileId, Kernel, Reply};
 use crate::{
-    message::{Awaited, Content, Fate, Message, Sample, Sent},
+    message::{Awaited, Content, Described, Fate, Message, Sample, Sent, Stream},
     net::SocketId,
     timeline::{Flow, FlowId},
 };
@@ -12,8 +12,8 @@ use std::{
     mem,
     net::{IpAddr, SocketAddr},
 };
+use whitewater_protocols::{Unreadable, is_interim};
 
-const SAMPLE_MAX: usize = 2000;
 /// A stack costs about as much as a system call. So of the messages that differ only in their stacks, the sample looks at the
 /// first ones, and then at one of so many. That number is a prime, so that it meets each step of a regular exchange.
 const FIRST_STACKS: u64 = 64;
@@ -31,9 +31,11 @@ pub struct Messages {
 
 #[derive(Default)]
 struct Past {
-    words: Vec<String>,
-    /// The last message with its length, if it is a request without an answer.
-    request: Option<(Content, usize)>,
+    stream: Stream,
+    /// The last message, if it is a request without an answer.
+    request: Option<Described>,
+    /// Set by the first message.
+    unreadable: Option<Unreadable>,
 }
 
 struct Trap {
@@ -101,20 +103,28 @@ impl Kernel {
     /// Returns the fate of a message that a trap catches.
     fn follow_message(&mut self, flow: Flow, bytes: &[u8]) -> Option<Fate> {
         let flows = &mut self.messages.flows;
-        let request = flows.get_mut(&flow.id.reversed()).and_then(|past| past.request.take());
-        let past = if flow.id.is_stream() { flows.entry(flow.id).or_default() } else { &mut Past::default() };
-        let own = (Content::of(bytes, &mut past.words), bytes.len());
+        let reverse = flows.get_mut(&flow.id.reversed());
+        let is_response = reverse.as_ref().is_some_and(|past| past.stream.has_http());
+        let request = reverse.filter(|_| !(is_response && is_interim(bytes))).and_then(|past| past.request.take());
+        let new = || Past { unreadable: Unreadable::of_opening(bytes), ..Past::default() };
+        let past = if flow.id.is_stream() { flows.entry(flow.id).or_insert_with(new) } else { &mut Past::default() };
+        let own = past.stream.describe(bytes);
         past.request = flow.id.is_from_opener().then(|| own.clone());
-        if self.messages.sample.is_none() && self.messages.traps.is_empty() {
+        let [from, to] = [flow.from.ip(), flow.to.ip()];
+        if let Some(sample) = &mut self.messages.sample {
+            sample.unreadable.extend(past.unreadable.map(|reason| ([from, to], reason)));
+        } else if self.messages.traps.is_empty() {
             return None;
         }
-        let content = request.as_ref().unwrap_or(&own).0.clone();
-        let message =
-            Message { from: flow.from.ip(), to: flow.to.ip(), is_answer: request.is_some(), content, stack: 0 };
-        self.add_to_sample(&message);
+        let content = request.as_ref().unwrap_or(&own).content.clone();
+        let message = Message { from, to, is_answer: request.is_some(), content, stack: 0 };
+        // The further parts of a request or a response of HTTP are no kinds of their own.
+        if request.is_some() || !(is_response || own.is_body) {
+            self.add_to_sample(&message);
+        }
         self.try_traps([flow.from, flow.to], &message, |awaited| {
             let described = if awaited.is_answer { request.as_ref() } else { Some(&own) };
-            described.is_some_and(|(content, length)| awaited.content.covers(content, *length))
+            described.is_some_and(|described| described.fits(&awaited.content, awaited.is_answer))
         })
     }
 
@@ -158,9 +168,8 @@ impl Kernel {
         }
         let message = self.with_stack(message);
         let number = count(&mut self.messages.counts, &message);
-        if let Some(sample) = self.messages.sample.as_mut().filter(|_| number == 4_u64.pow(number.ilog(4))) {
-            sample.sent.push(Sent { message, time: self.now.cast_unsigned(), number });
-            sample.is_full = sample.sent.len() >= SAMPLE_MAX;
+        if let Some(sample) = &mut self.messages.sample {
+            sample.add(Sent { message, time: self.now.cast_unsigned(), number });
         }
     }
 }

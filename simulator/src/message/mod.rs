@@ -1,17 +1,17 @@
-//! Tells the messages between hosts apart, without knowledge of a protocol. A message is the payload of one system call.
+//! Tells the messages between hosts apart. A message is the payload of one system call.
 //!
-//! A message is known by its first words, or else by its length and its stack. Most answers look alike, so an answer is known
-//! by its request.
+//! A request of HTTP has a name. Any other message is known by its first words, or else by its length and its stack. Most answers
+//! look alike, so an answer is known by its request.
+
+mod words;
+
+pub use words::words;
 
 use serde::{Deserialize, Serialize};
-use std::net::IpAddr;
+use std::{collections::BTreeSet, net::IpAddr};
+use whitewater_protocols::{Request, RequestKind, Unreadable};
 
-const WORDS_MAX: usize = 6;
-/// Shorter runs of letters often arise by chance in binary fields.
-const LETTERS_MIN: usize = 3;
-const EXAMINED_BYTES: usize = 256;
-/// Reports show the words, so they end before the value of such a field.
-const BEFORE_SECRETS: [&str; 5] = ["auth", "pass", "secret", "token", "cookie"];
+const SAMPLE_MAX: usize = 2000;
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -25,6 +25,7 @@ pub enum Content {
         least: usize,
         most: usize,
     },
+    Request(RequestKind),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -52,6 +53,18 @@ pub struct Sent {
 pub struct Sample {
     pub sent: Vec<Sent>,
     pub is_full: bool,
+    /// The connections whose requests cannot be read, each with its opener and its other end.
+    pub unreadable: BTreeSet<([IpAddr; 2], Unreadable)>,
+}
+
+impl Sample {
+    /// Adds a message if its number is due.
+    pub fn add(&mut self, sent: Sent) {
+        if !self.is_full && sent.number == 4_u64.pow(sent.number.ilog(4)) {
+            self.sent.push(sent);
+            self.is_full = self.sent.len() >= SAMPLE_MAX;
+        }
+    }
 }
 
 /// The message for which a trap waits.
@@ -81,10 +94,13 @@ impl Content {
 
     /// `earlier` has the words of the last message with several ones on the connection.
     pub fn of(bytes: &[u8], earlier: &mut Vec<String>) -> Content {
-        let first = words(bytes);
+        Content::with_words(words(bytes), bytes.len(), earlier)
+    }
+
+    fn with_words(first: Vec<String>, length: usize, earlier: &mut Vec<String>) -> Content {
         match first.len() {
             0 => {
-                let least = 1 << bytes.len().max(1).ilog2();
+                let least = 1 << length.max(1).ilog2();
                 Content::Length { least, most: 2 * least - 1 }
             }
             1 => Content::Words { first, after: earlier.clone() },
@@ -107,43 +123,61 @@ impl Content {
     }
 }
 
-/// Returns the first words of a message, except for those with digits. Encrypted and compressed bytes have none.
-pub fn words(message: &[u8]) -> Vec<String> {
-    let mut start = message[..message.len().min(EXAMINED_BYTES)].to_vec();
-    if 5 * start.iter().filter(|byte| !byte.is_ascii()).count() > start.len() {
-        return Vec::new();
+/// One direction of a connection.
+#[derive(Default)]
+pub struct Stream {
+    /// The words of the last message with several ones: all of them, and the certain ones.
+    words: [Vec<String>; 2],
+    /// The last request of HTTP. The messages that follow it are its body.
+    request: Option<Request>,
+}
+
+/// A message, with all by which a pattern may describe it.
+#[derive(Clone)]
+pub struct Described {
+    /// Its kind.
+    pub content: Content,
+    /// Whether it only continues a request of HTTP.
+    pub is_body: bool,
+    /// Schedules may describe it by all of its words.
+    with_all_words: Content,
+    length: usize,
+    request: Option<Request>,
+}
+
+impl Stream {
+    pub fn describe(&mut self, bytes: &[u8]) -> Described {
+        let [all, certain] = &mut self.words;
+        let with_all_words = Content::of(bytes, all);
+        let by_words = Content::with_words(words::certain_words(bytes), bytes.len(), certain);
+        let head = Request::at_start(bytes);
+        let is_body = head.is_none() && self.request.is_some();
+        if let Some(head) = head {
+            self.request = Some(head).filter(|head| !head.may_upgrade());
+        }
+        let content = self.request.as_ref().map_or(by_words, |request| Content::Request(RequestKind::of(request)));
+        Described { content, is_body, with_all_words, length: bytes.len(), request: self.request.clone() }
     }
-    // The last byte of a big-endian length can be a letter or a digit, and would join the word after it.
-    for (at, field) in message[..start.len()].windows(4).enumerate() {
-        if matches!(*field, [0, 0, high, low] if usize::from(u16::from_be_bytes([high, low])) <= message.len() - at) {
-            start[at + 3] = 0;
+
+    pub fn has_http(&self) -> bool {
+        self.request.is_some()
+    }
+}
+
+impl Described {
+    /// `is_answered` says that the pattern means the answer, which follows the last part of a request.
+    pub fn fits(&self, pattern: &Content, is_answered: bool) -> bool {
+        match (pattern, &self.request) {
+            (Content::Request(kind), Some(request)) => (is_answered || !self.is_body) && kind.covers(request),
+            _ => [&self.content, &self.with_all_words].iter().any(|content| pattern.covers(content, self.length)),
         }
     }
-    let mut runs = start.split(|byte| !byte.is_ascii_alphanumeric() && !b"_-".contains(byte));
-    if start.len() < message.len() {
-        runs.next_back();
-    }
-    let is_word = |run: &&[u8]| run.len() >= LETTERS_MIN && !run.iter().any(u8::is_ascii_digit);
-    let mut words = Vec::from_iter(runs.filter(is_word).take(WORDS_MAX).map(|run| run.escape_ascii().to_string()));
-    let precedes_secret = |word: &String| BEFORE_SECRETS.iter().any(|part| word.to_ascii_lowercase().contains(part));
-    words.truncate(words.iter().position(precedes_secret).map_or(WORDS_MAX, |last| last + 1));
-    words
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use rand::{RngExt, SeedableRng, rngs::Xoshiro256PlusPlus};
-
-    #[test]
-    fn words_lack_numbers_ids_lengths_and_passwords() {
-        let query = |text: &str| [b"Q", &(text.len() as u32 + 5).to_be_bytes()[..], text.as_bytes(), b"\0"].concat();
-        for digits in 0..200 {
-            assert_eq!(words(&query(&format!("DELETE FROM jobs {}", "7".repeat(digits)))), ["DELETE", "FROM", "jobs"]);
-        }
-        assert_eq!(words(b"*2\r\n$3\r\nGET\r\n$22\r\njob:c123a56d-beef-4ab1\r\n"), ["GET", "job"]);
-        assert_eq!(words(b"HELLO 3 AUTH default swordfish"), ["HELLO", "AUTH"]);
-    }
 
     #[test]
     fn encrypted_messages_differ_only_in_their_lengths() {

@@ -2,12 +2,11 @@
 
 use super::{
     DATAGRAM_BUFFER_BYTES, DEVICE, Event, HostId, LOOPBACK, Network, SocketId,
-    packet::{ACK, Header, Packet, RST, SYN},
     socket::{Socket, State},
-    tcp::{Connection, Phase},
 };
 use crate::{
     clock::{MICROSECOND, NEVER},
+    tcp::{ACK, Connection, Header, Packet, Phase, RST, SYN},
     timeline::FlowId,
 };
 use nix::{
@@ -194,9 +193,9 @@ impl Network {
     pub(super) fn expire(&mut self, id: SocketId, time: i64) {
         if let Some(socket) = self.sockets.get_mut(&id).filter(|socket| socket.timer == time) {
             socket.timer = NEVER;
-            let options = socket.options.clone();
+            let timeouts = socket.options.timeouts();
             let now = self.now;
-            self.drive(id, |connection| connection.expire(&options, now));
+            self.drive(id, |connection| connection.expire(timeouts, now));
         }
     }
 
@@ -216,7 +215,7 @@ impl Network {
         let news = socket.events() & !events | if socket.unread() > unread { POLLIN } else { 0 };
         let (State::Connected(connection), Some(to)) = (&mut socket.state, socket.peer) else { return };
         let output = mem::take(&mut connection.output);
-        let due = connection.due(&socket.options);
+        let due = connection.due(socket.options.timeouts());
         let phase = connection.phase;
         let listener = socket.listener.take_if(|_| phase == Phase::Open);
         let is_unowned = connection.is_orphan || socket.listener.is_some();

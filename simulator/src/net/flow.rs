@@ -1,7 +1,10 @@
 //! Describes sockets for the timeline.
 
-use super::{Family, Network, SocketId, socket::State, tcp::Phase};
-use crate::timeline::{Flow, FlowId};
+use super::{Family, Network, SocketId, socket::State};
+use crate::{
+    tcp::Phase,
+    timeline::{Flow, FlowId},
+};
 use std::net::SocketAddr;
 
 impl Network {

@@ -1,6 +1,7 @@
 //! The network interfaces and the routes of a host. They are those of a node in a real sandbox, where `eth0` is a TUN device.
 
-use super::{Host, packet::Packet};
+use super::Host;
+use crate::tcp::Packet;
 use nix::libc::*;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 

@@ -3,8 +3,8 @@
 use super::{
     Family, HostId, Network,
     socket::{Socket, State},
-    tcp::Phase,
 };
+use crate::tcp::Phase;
 use std::net::SocketAddr;
 
 /// The states of RFC 9293, with Linux's numbers. Linux gives a datagram socket one of them, too.

@@ -9,20 +9,17 @@ mod flow;
 mod interface;
 mod list;
 mod netlink;
-mod packet;
 mod socket;
 mod splice;
-mod tcp;
 
 pub use diagnosis::SocketQuery;
 pub use interface::{Address, DEVICE, Interface, LOOPBACK, Traffic};
 pub use list::{Identity, Listed, TcpState};
 pub use netlink::{Netlink, Refused, Request};
-pub use socket::{BACKLOG_MAX, EPHEMERAL_PORTS, Family, KeepAlive, Options};
+pub use socket::{BACKLOG_MAX, EPHEMERAL_PORTS, Family, Options};
 pub use splice::Joint;
 
-use crate::clock::NEVER;
-use packet::Packet;
+use crate::{clock::NEVER, tcp::Packet};
 use rand::rngs::Xoshiro256PlusPlus;
 use rustc_hash::FxHashMap;
 use socket::Socket;

@@ -1,11 +1,11 @@
 //! The operations of a program on its sockets, with the errors of Linux. None of them waits.
 
-use super::{
-    Event, HostId, Interface, Joint, Netlink, Network, SocketId,
-    packet::Packet,
-    tcp::{Connection, Phase},
+use super::{Event, HostId, Interface, Joint, Netlink, Network, SocketId};
+use crate::{
+    clock::NEVER,
+    tcp::{Connection, KeepAlive, Packet, Phase, Timeouts},
+    timeline::FlowId,
 };
-use crate::{clock::NEVER, timeline::FlowId};
 use nix::{
     errno::Errno::{self, *},
     libc::{POLLERR, POLLHUP, POLLIN, POLLOUT, POLLRDHUP},
@@ -79,11 +79,10 @@ pub struct Options {
     pub interface: Option<Interface>,
 }
 
-#[derive(Clone, Copy)]
-pub struct KeepAlive {
-    pub idle_seconds: i64,
-    pub interval_seconds: i64,
-    pub probes: i64,
+impl Options {
+    pub(super) fn timeouts(&self) -> Timeouts {
+        Timeouts { keep_alive: self.keep_alive, user_timeout: self.user_timeout }
+    }
 }
 
 pub(super) enum State {

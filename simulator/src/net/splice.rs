@@ -3,8 +3,9 @@
 //! A socket is joined to another one only while it has no unread bytes. So its owner never reads a part of a frame while
 //! the rest is moved.
 
-use super::{Network, SocketId, socket::State, tcp::Phase};
+use super::{Network, SocketId, socket::State};
 use crate::guest::{FRAME_START_BYTES, FRAMES_KEPT, Frame, Totals};
+use crate::tcp::Phase;
 use std::collections::VecDeque;
 
 #[derive(Clone, Copy)]

@@ -2,10 +2,7 @@
 //!
 //! It has no congestion control, no Nagle's algorithm, no delayed acknowledgements, no urgent data and no TIME-WAIT.
 
-use super::{
-    KeepAlive, Options,
-    packet::{ACK, FIN, Header, RST, SYN},
-};
+use super::{ACK, FIN, Header, RST, SYN};
 use crate::clock::{MILLISECOND, NEVER, SECOND};
 use nix::errno::Errno;
 use std::{collections::VecDeque, mem, ops::Range};
@@ -22,6 +19,21 @@ const PATIENCE: i64 = 924 * SECOND;
 const ORPHAN_PATIENCE: i64 = 60 * SECOND;
 
 pub type Segment = (Header, Vec<u8>);
+
+/// The options of a socket that end a silent connection.
+#[derive(Clone, Copy, Default)]
+pub struct Timeouts {
+    pub keep_alive: Option<KeepAlive>,
+    /// In ns.
+    pub user_timeout: Option<i64>,
+}
+
+#[derive(Clone, Copy)]
+pub struct KeepAlive {
+    pub idle_seconds: i64,
+    pub interval_seconds: i64,
+    pub probes: i64,
+}
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Phase {
@@ -98,6 +110,26 @@ impl Connection {
         }
         connection.resend();
         connection
+    }
+
+    /// Goes on with an established connection, in place of the receiver of this segment. Its data is not taken yet.
+    pub fn take_over(segment: Header, now: i64) -> Connection {
+        Connection {
+            phase: Phase::Open,
+            oldest: segment.acknowledged,
+            expected: segment.sequence,
+            peer_window: segment.window as usize,
+            heard: now,
+            ..Connection::default()
+        }
+    }
+
+    /// Returns whether the peers of both connections could go on with each other: each has all that the other one has sent.
+    pub fn is_in_step_with(&self, other: &Connection) -> bool {
+        let has_passed_on = |source: &Connection, target: &Connection| {
+            source.phase == Phase::Open && source.expected == target.oldest && target.unacknowledged() == 0
+        };
+        has_passed_on(self, other) && has_passed_on(other, self)
     }
 
     pub fn is_opening(&self) -> bool {
@@ -296,7 +328,7 @@ impl Connection {
     }
 
     /// Returns the times of the next attempt, and of giving up.
-    fn times(&self, options: &Options) -> [i64; 2] {
+    fn times(&self, options: Timeouts) -> [i64; 2] {
         let silent_since = self.heard.max(self.waiting_since);
         let give_up = |usual| silent_since + options.user_timeout.unwrap_or(usual);
         let timeout = ((TIMEOUT_MIN + 2 * self.round_trip) << self.attempts.min(6)).min(TIMEOUT_MAX);
@@ -314,12 +346,12 @@ impl Connection {
     }
 
     /// Returns when [`Connection::expire`] has work.
-    pub fn due(&self, options: &Options) -> i64 {
+    pub fn due(&self, options: Timeouts) -> i64 {
         let [attempt, give_up] = self.times(options);
         attempt.min(give_up)
     }
 
-    pub fn expire(&mut self, options: &Options, now: i64) {
+    pub fn expire(&mut self, options: Timeouts, now: i64) {
         let [attempt, give_up] = self.times(options);
         if now >= give_up {
             self.end(Some(Errno::ETIMEDOUT));
@@ -363,7 +395,7 @@ mod tests {
                         *is_done = bytes.is_empty();
                         read.extend(bytes);
                     }
-                    end.expire(&Options::default(), now);
+                    end.expire(Timeouts::default(), now);
                     for segment in end.output.drain(..) {
                         let copies = [0, 1, 1, 1, 2][rng.random_range(0..5)];
                         wire.extend((0..copies).map(|_| (1 - side, segment.clone())));
@@ -384,7 +416,7 @@ mod tests {
     #[test]
     fn keep_alive_ends_a_connection_only_when_the_peer_is_silent() {
         let keep_alive = Some(KeepAlive { idle_seconds: 10, interval_seconds: 2, probes: 3 });
-        let options = Options { keep_alive, ..Options::default() };
+        let options = Timeouts { keep_alive, user_timeout: None };
         let mut client = Connection::open(1, None, 0);
         let (mut server, mut now) = (Connection::open(9, Some(client.output.remove(0).0), 0), 0);
         while client.phase != Phase::Closed {
@@ -392,8 +424,8 @@ mod tests {
                 server.output.drain(..).for_each(|(header, data)| client.receive(header, data, now));
                 client.output.drain(..).for_each(|(header, data)| server.receive(header, data, now));
             }
-            now = client.due(&options);
-            client.expire(&options, now);
+            now = client.due(options);
+            client.expire(options, now);
         }
         assert_eq!((now, client.error, server.incoming.len()), (116 * SECOND, Some(Errno::ETIMEDOUT), 0));
     }

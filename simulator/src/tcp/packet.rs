@@ -66,15 +66,18 @@ impl Packet {
 
     /// Returns `None` if the packet is damaged.
     pub fn decode(bytes: &[u8]) -> Option<Packet> {
-        let Segment { from, to, tcp, data } =
-            Ip::parse(bytes.get(OFFLOAD_BYTES..)?).filter(Ip::is_intact)?.segment()?;
+        Ip::parse(bytes.get(OFFLOAD_BYTES..)?).filter(Ip::is_intact)?.segment().map(Packet::of)
+    }
+
+    /// A real kernel may count its window in larger units, and then has more room than the packet says.
+    pub fn of(Segment { from, to, tcp, data }: Segment<'_>) -> Packet {
         let header = tcp.map(|Tcp { flags, sequence, acknowledged, window }| Header {
             flags,
             sequence,
             acknowledged,
             window: u32::from(window) * WINDOW_UNIT,
         });
-        Some(Packet { from: from.into(), to: to.into(), header, data: data.to_vec() })
+        Packet { from: from.into(), to: to.into(), header, data: data.to_vec() }
     }
 }
 

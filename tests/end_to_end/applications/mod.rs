@@ -1,10 +1,15 @@
 //! Applications on a database: faults at messages and on the links of scripts, dependencies, supervisors and hangs.
 
+mod answers;
 mod stories;
 mod suites;
 
 use super::{commands::machine, latest, small_system::SmallSystem};
-use std::fs;
+use nix::{
+    sys::signal::{Signal, kill},
+    unistd::Pid,
+};
+use std::{fs, process::Stdio, thread, time::Duration};
 
 const DATABASE: &str = r#"
 test.nodes = 1
@@ -105,6 +110,39 @@ fn a_search_tries_messages_before_it_repeats_a_plain_fault_without_effect() {
     let mut sources = Vec::from_iter(trials.map(|trial| trial["source"].as_str().expect("a source").to_owned()));
     sources.dedup();
     assert_eq!(sources, ["calibration", "plain-faults", "messages", "plain-faults"]);
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_plain_fault_of_one_variant_does_not_count_for_another() {
+    let variants = "variants = { one.name = '1', two.name = '2' }";
+    let system = application(variants, &[("serial_driver_a", "sleep 0.2")], "");
+    let options = "--deterministic --jobs 1 --trials 2 --seed 1 --nemesis kill";
+    let output = system.command(&format!("search --system system.toml {options}")).output().expect("it starts");
+    let said = Vec::from_iter(crate::stdout(&output).split_whitespace()).join(" ");
+    assert_has(&said, &["1 of 2 plain faults", "not tested: kill database, in the variant"]);
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_resumed_search_confirms_the_crash_state_that_failed_before_its_interruption() {
+    let scripts = [
+        ("first_a", "echo 1 >counter; sync counter ."),
+        ("serial_driver_a", "echo 2 >counter; sync counter"),
+        ("eventually_a", "[ -s counter ] || { echo the counter is empty; exit 1; }"),
+    ];
+    let system = machine("", &scripts);
+    let search = "search --system system.toml --deterministic --jobs 1 --trials 3 --seed 1 --sources crash-states";
+    let mut first = system.command(search).stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("it starts");
+    let trials = system.folder().join("runs/search/trials.jsonl");
+    while !fs::read_to_string(&trials).is_ok_and(|text| text.contains(r#""exit_code":1,"#)) {
+        assert!(first.try_wait().expect("its state").is_none(), "no crash state has failed");
+        thread::sleep(Duration::from_millis(2));
+    }
+    kill(Pid::from_raw(first.id().cast_signed()), Signal::SIGINT).expect("it has not been waited for");
+    first.wait().expect("it ends");
+    let said = system.run(&format!("{search} --resume runs/search"), 1);
+    assert!(said.contains("the counter is empty") && !said.contains("checkpoint.json"), "{said}");
 }
 
 #[test]

@@ -12,7 +12,7 @@ const EXACT: &str = "exact: the same fingerprint";
 
 #[test]
 fn the_guides_show_the_files_of_the_examples() {
-    for guide in ["tutorial", "cluster", "raft", "embedded-store", "compose", "application"] {
+    for guide in ["tutorial", "cluster", "raft", "embedded-store", "compose", "application", "s3"] {
         Reader::of(guide).skim();
     }
 }
@@ -92,6 +92,16 @@ fn the_worker_fails_is_repaired_and_passes() {
     let mut reader = Reader::of("application");
     reader.run(FIXED_SEARCH, &[1], &["was charged"]);
     reader.run("--budget 15m", &[0], &["was charged", "What happened to `order ", "FAULT", "[repeated]"]);
+    reader.run("", &[0], &["the same faults now pass"]);
+    reader.finish();
+}
+
+#[test]
+#[ignore = "needs a sandbox and micromamba"]
+fn the_ledger_on_s3_fails_is_repaired_and_passes() {
+    let mut reader = Reader::of("s3");
+    reader.install("ledger/env", &["minio-server", "boto3"]);
+    reader.run(FIXED_SEARCH, &[1], &["has the outcome refusal, but its count is 1"]);
     reader.run("", &[0], &["the same faults now pass"]);
     reader.finish();
 }

@@ -37,6 +37,12 @@ impl Reader {
         self.variables.push((name, value.into()));
     }
 
+    /// Installs packages of conda-forge, as a block of the page says that a test does not run.
+    pub fn install(&self, folder: &str, packages: &[&str]) {
+        let options = ["create", "-y", "--override-channels", "-c", "conda-forge", "-p"];
+        self.prepare(Command::new("micromamba").args(options).arg(self.here.join(folder)).args(packages));
+    }
+
     /// Runs the next command of Whitewater, and returns its output. Both that and the page must have each of `texts`.
     /// `options` are added to make the result independent of the machine's load. `--trials` replaces the page's `--budget`.
     #[track_caller]

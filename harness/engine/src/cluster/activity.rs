@@ -1,6 +1,6 @@
 //! The workload and the faults share this state. Commands pause the faults, and faults wait for a command or raise the load.
 
-use super::{Cluster, restarts::Restarts};
+use super::{Cluster, restarts::Restarts, told_errors::ToldErrors};
 use crate::{client::Client, history::ProcessId};
 use std::{
     collections::BTreeMap,
@@ -47,6 +47,7 @@ pub(crate) struct Activity {
     pub branch_seed: OnceLock<u64>,
     pub extra_operations: Arc<ExtraOperations>,
     pub restarts: Arc<Restarts>,
+    pub told_errors: ToldErrors,
     /// The clients that go on after the final reads.
     pub kept_clients: std::sync::Mutex<Kept>,
     /// The time of the last start of each node.

@@ -24,7 +24,7 @@ const GROUPS: [(&str, IsMember); 5] = [
 ];
 
 fn is_of_network(kind: &FaultKind) -> bool {
-    matches!(kind.needs, Need::Links | Need::ClientLinks | Need::SimulatedTcp)
+    matches!(kind.needs, Need::Links | Need::ClientLinks | Need::SimulatedTcp) || kind.traits.answer.is_some()
 }
 
 fn ends_processes(kind: &FaultKind) -> bool {
@@ -117,7 +117,7 @@ mod tests {
             ("crashes", "kill restart power file-crash file-damage", "stop upgrade pause partition clock"),
             ("shutdowns", "stop upgrade", "kill restart"),
             ("pauses", "pause starve preempt", "message kill"),
-            ("network", "partition delay reset clients message", "pause clock"),
+            ("network", "partition delay reset clients message answer", "pause clock"),
             ("all", "kill partition clock action", "burst"),
         ] {
             assert!(covered.split(' ').all(|nemesis| covers(word, nemesis)), "{word}");

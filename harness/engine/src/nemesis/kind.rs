@@ -62,6 +62,11 @@ impl FaultKind {
         kinds.iter().find(|kind| kind.name == fault.kind).or(kinds.first()).copied()
     }
 
+    #[doc(hidden)]
+    pub fn of_answers() -> impl Iterator<Item = &'static FaultKind> {
+        FAMILIES.iter().flat_map(|family| family.kinds).copied().filter(|kind| kind.traits.answer.is_some())
+    }
+
     /// Returns the family to which this kind belongs.
     ///
     /// # Panics

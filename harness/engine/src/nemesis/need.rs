@@ -142,6 +142,7 @@ pub(crate) fn are_named(test: &RunSpec, system: &dyn System) -> bool {
 pub fn is_suitable(kind: &FaultKind, system: &dyn System, test: &RunSpec) -> bool {
     kind.needs.is_met(system, test)
         && (kind.traits.message_fate.is_none() || can_await_messages(test))
+        && (kind.traits.answer.is_none() || test.network == NetworkKind::Sandbox)
         && !lacks_target(kind, system, test)
         && !is_ruled_out(kind, system, test)
 }
@@ -229,6 +230,12 @@ pub fn refusal(faults: &[PlannedFault], system: &dyn System, test: &RunSpec) -> 
     if let Some(fault) = faults.iter().find(|fault| fault.awaits_message()).filter(|_| !can_await_messages(test)) {
         let needs = "waiting for a message needs --deterministic and --network sandbox";
         return Some(format!("{name} cannot have the fault `{}`: {needs}", fault.kind.full_name()));
+    }
+    for fault in faults.iter().filter(|fault| fault.kind.traits.answer.is_some()) {
+        let network = (test.network != NetworkKind::Sandbox).then_some("it needs --network sandbox");
+        if let Some(reason) = network.or_else(|| fault.lacks_request(system, test)) {
+            return Some(format!("{name} cannot have the fault `{}`: {reason}", fault.kind.full_name()));
+        }
     }
     if let Some(kind) = kinds.clone().find(|kind| kind.needs.is_met(system, test) && lacks_target(kind, system, test)) {
         let reason = if kind.is_invasive() { "each role is a dependency" } else { "--role names a role without it" };

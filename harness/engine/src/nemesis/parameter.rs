@@ -170,6 +170,9 @@ impl Domain {
                     found.ok_or_else(|| format!("cannot be `{text}`{}", nearest(text, words.iter().copied())))?;
                 (true, Value::Word(word))
             }
+            (Domain::Words(words), Json::Number(number)) if words.iter().all(|word| word.parse::<u64>().is_ok()) => {
+                return self.read(&number.to_string().into());
+            }
             (Domain::Files, Json::String(files)) => (!files.is_empty(), Value::Files(files.clone())),
             (Domain::Name, Json::String(name)) => (true, Value::Name(name.clone())),
             _ => return Err(format!("is {written}, and not {self}")),

@@ -1,8 +1,9 @@
 //! The terms in which a kind of fault describes itself to the runner, the search and the reports.
 
-use super::FaultKind;
+use super::{FaultKind, Parameters};
 use crate::history::Fault;
 use simulator::message::Fate;
+use whitewater_protocols::Answer;
 
 /// The purpose of a fault in an episode of a search.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -82,6 +83,9 @@ pub struct Traits {
     /// Set if the fault holds back the message for which it waits, or breaks its connection.
     #[doc(hidden)]
     pub message_fate: Option<Fate>,
+    /// Set if the fault answers an HTTP request.
+    #[doc(hidden)]
+    pub answer: Option<fn(&Parameters) -> Answer>,
     /// The parameter that a search draws in its own way.
     #[doc(hidden)]
     pub varies: Option<(&'static str, Variation)>,
@@ -112,6 +116,7 @@ impl Traits {
         strikes: &[],
         at_call: None,
         message_fate: None,
+        answer: None,
         varies: None,
         unnoticed: None,
         words: Words::Shown("hit {nodes}"),

@@ -4,6 +4,7 @@ use crate::{history::Link, net::Subnet, test::Test};
 use serde::{Deserialize, Serialize};
 use simulator::message::{Content, Message, Sent};
 use std::{collections::BTreeMap, fmt, net::IpAddr};
+use whitewater_protocols::RequestKind;
 
 /// Each end is a node, a role or [`Link::CLIENTS`].
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -31,6 +32,12 @@ pub struct Sending {
     pub number: u64,
 }
 
+impl MessageKind {
+    pub fn request(&self) -> Option<&RequestKind> {
+        if let Content::Request(request) = &self.content { Some(request) } else { None }
+    }
+}
+
 /// Formats it as in a schedule: ``database answers `COMMIT` after `UPDATE jobs` to worker``.
 impl fmt::Display for MessageKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -40,6 +47,7 @@ impl fmt::Display for MessageKind {
             Content::Words { first, after } if after.is_empty() => write!(f, "`{}`", first.join(" "))?,
             Content::Words { first, after } => write!(f, "`{}` after `{}`", first.join(" "), after.join(" "))?,
             Content::Length { least, most } => write!(f, "{least} to {most} bytes")?,
+            Content::Request(request) => write!(f, "`{request}`")?,
         }
         self.to.iter().try_for_each(|to| write!(f, " to {to}"))
     }
@@ -79,7 +87,7 @@ impl Hosts {
         self.0.get(&address).map_or(Link::CLIENTS, |host| &host.name)
     }
 
-    fn role(&self, address: IpAddr) -> &str {
+    pub fn role(&self, address: IpAddr) -> &str {
         self.0.get(&address).map_or(Link::CLIENTS, |host| &host.role)
     }
 

@@ -19,7 +19,9 @@ use crate::{
     store::{RunDir, read_json},
 };
 use serde::{Deserialize, Serialize};
-use std::{fmt, path::Path};
+use simulator::message::Sample;
+use std::{collections::BTreeSet, fmt, path::Path};
+use whitewater_protocols::Unreadable;
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(untagged)]
@@ -112,6 +114,9 @@ pub struct Recording {
     pub passings: Vec<Passing>,
     #[serde(default)]
     pub sendings: Vec<Sending>,
+    /// The roles of a client and a server whose requests cannot be read.
+    #[serde(default)]
+    pub unreadable: BTreeSet<(String, String, Unreadable)>,
     /// The cases of a walk, each with its ID and the number of its occurrences.
     pub cases: Vec<(u32, u64)>,
     /// The states of a walk, in their order.
@@ -124,6 +129,15 @@ pub struct Recording {
 }
 
 impl Recording {
+    /// `epoch` is the start of the workload on the monotonic clock, in ns.
+    pub(crate) fn add_sample(&mut self, sample: &Sample, hosts: &Hosts, epoch: u64) {
+        self.sendings.extend(sample.sent.iter().map(|sent| hosts.sending(sent, epoch)));
+        for (ends, reason) in &sample.unreadable {
+            let [from, to] = ends.map(|end| hosts.role(end).to_owned());
+            self.unreadable.insert((from, to, *reason));
+        }
+    }
+
     /// Reads the recording in the folder of a run. A run that has none has seen no point.
     pub fn of(run: &Path) -> Recording {
         read_json(&RunDir::new(run).points()).unwrap_or_default()

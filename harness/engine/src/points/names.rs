@@ -11,6 +11,8 @@ const FILES_MAX: usize = 4;
 /// The messages of a role have at most so many first words, which are mostly commands, and each beginning has so many next words.
 const FIRST_WORDS_MAX: usize = 64;
 const NEXT_WORDS_MAX: usize = 8;
+/// Each beginning of a request's path has at most so many next segments.
+const NEXT_SEGMENTS_MAX: usize = 16;
 
 #[derive(Clone, Debug, Default)]
 pub struct Names {
@@ -18,6 +20,7 @@ pub struct Names {
     files: BTreeMap<(FileCall, u32), BTreeSet<String>>,
     /// The words that follow each beginning of the messages of a role.
     words: BTreeMap<(String, Vec<String>), BTreeSet<String>>,
+    segments: BTreeMap<Vec<String>, BTreeSet<String>>,
 }
 
 impl Names {
@@ -39,7 +42,23 @@ impl Names {
             after.retain(|_| !first.is_empty());
             self.shorten(&point.kind.from, after);
         }
+        if let Content::Request(request) = &mut folded.kind.content {
+            self.fold_path(&mut request.path);
+        }
         folded
+    }
+
+    /// A path may have names of users or tables, which look like any other word.
+    fn fold_path(&mut self, path: &mut [String]) {
+        for at in 0..path.len() {
+            let next = self.segments.entry(path[..at].to_vec()).or_default();
+            if next.len() < NEXT_SEGMENTS_MAX {
+                next.insert(path[at].clone());
+            }
+            if !next.contains(&path[at]) && !path[at].starts_with('*') {
+                path[at] = "*".to_owned();
+            }
+        }
     }
 
     fn shorten(&mut self, sender: &str, words: &mut Vec<String>) {

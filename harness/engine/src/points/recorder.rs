@@ -93,8 +93,7 @@ impl Recorder {
         let Some(epoch) = state.epoch.take() else { return };
         let sample = guest::end_sample().ok();
         state.recording.lacks_passings |= sample.as_ref().is_none_or(|sample| sample.is_full);
-        let sent = sample.iter().flat_map(|sample| &sample.sent);
-        state.recording.sendings = sent.map(|sent| state.hosts.sending(sent, epoch)).collect();
+        state.recording.add_sample(&sample.unwrap_or_default(), &state.hosts, epoch);
     }
 
     /// Returns the saved disks, and the number of occurrences of each case.

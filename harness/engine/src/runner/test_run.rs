@@ -272,8 +272,13 @@ impl TestRun<'_> {
             }
         }
         // Also after an interruption: only this file tells the failures in a walk from those of the run itself.
-        let recording = self.points.take_recording();
-        if !recording.passings.is_empty() || !recording.sendings.is_empty() {
+        let mut recording = self.points.take_recording();
+        if self.test.notes_events && !self.test.deterministic {
+            // Only the switch sees the requests of a real trial.
+            let sample = self.cluster.links().seen_requests();
+            recording.add_sample(&sample, &self.cluster.hosts(), clients.clock.epoch());
+        }
+        if !recording.passings.is_empty() || !recording.sendings.is_empty() || !recording.unreadable.is_empty() {
             lived = lived.and(save(self.run.points(), &recording));
         }
         let lived = lived.and(clients.history.sync().map_err(|error| self.history_error(error)));

@@ -3,7 +3,7 @@
 use super::doubts::Control;
 use crate::{
     checker::{CheckResult, Results, Verdict, Violation, Witness},
-    search::nemeses_before,
+    shrink::cause::nemeses_before,
     verdict::{Accusation, Evidence, Gap, GapKind, InControlRun, Origin, Weight},
 };
 use std::path::PathBuf;

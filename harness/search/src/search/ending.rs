@@ -144,7 +144,7 @@ impl Search<'_> {
                 self.note(violations, run)?;
             }
             Some(TriageStep::EndAttempt(number, attempt)) => {
-                self.end_attempt((number, attempt.clone()), violations, run)?
+                self.end_attempt((number, attempt.clone()), judged.is_judged, violations, run)?
             }
             Some(TriageStep::EndFeatures(number)) => {
                 self.end_features(number, judged.is_judged.then_some(&proposal.test), violations, run)?;

@@ -62,7 +62,6 @@ pub use state::{
     Account, Case, Coverage, Finding, Group, Moments, PointRow, Points, SavedTest, SourceRow, State, Tally, Undecided,
     merge, read_parts,
 };
-pub(crate) use triage::nemeses_before;
 pub use triage::{Accepted, MESSAGES_MAX, Observed, PRINTED_MAX, Signature, cause, printed_folder};
 pub use trial::Trial;
 pub use variants::Variants;

@@ -161,11 +161,7 @@ impl<'a> Search<'a> {
 
     fn go(&mut self, series: &mut Series) -> Result<(), Failure> {
         self.take_up()?;
-        if self.state.gaps.trials(&Gap::UnconfirmedState) > 0 {
-            // New sources meet these states again.
-            self.checkpoint.schedulers.clear();
-            self.state.gaps.set(Gap::UnconfirmedState, 0);
-        }
+        self.resume_failed_states();
         let spaces = self.simulated.into_iter().chain([self.variants]).flat_map(|variants| &variants.spaces);
         self.checkpoint.schedulers.retain(|id, _| spaces.clone().any(|space| space.id == *id));
         if self.state.drawn > 0 && self.checkpoint.schedulers.is_empty() {

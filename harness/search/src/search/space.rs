@@ -35,6 +35,8 @@ pub struct Space {
     pub workloads: Vec<String>,
     pub(super) kinds: Vec<&'static FaultKind>,
     pub(super) profile: Profile,
+    /// Whether the search has other variants, too.
+    pub has_others: bool,
 }
 
 pub(super) struct LeftOut {
@@ -78,7 +80,8 @@ impl Space {
         if settings != RunSpec::new(settings.base.clone()) {
             id = seed::derive(id, &format!("{settings:?}"));
         }
-        Ok(Space { id, profile: system.profile(&usual), planner: planner.into(), usual, system, workloads, kinds })
+        let profile = system.profile(&usual);
+        Ok(Space { id, profile, planner: planner.into(), usual, system, workloads, kinds, has_others: false })
     }
 
     /// Returns whether a trial may end at its first failure. A known line in a log would end each trial before its faults,
@@ -98,6 +101,12 @@ impl Space {
 
     pub(super) fn is_free(&self, setting: &str) -> bool {
         self.planner.is_free(setting)
+    }
+
+    /// Returns the end of a name in the coverage, which tells this variant from the others of the search.
+    pub(super) fn variant_words(&self) -> String {
+        let variant = self.usual.variant.iter().filter(|_| self.has_others);
+        variant.map(|name| format!(", in the variant {name}")).collect()
     }
 
     pub(super) fn has_features(&self) -> bool {

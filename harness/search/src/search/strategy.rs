@@ -232,8 +232,13 @@ impl Search<'_> {
         if is_line_due {
             self.show_progress();
         }
-        // The corpus can be large, so it is saved after each trial only if a killed search has to go on exactly.
-        if is_line_due || self.budget.counts_trials() { self.save_all() } else { Ok(()) }
+        // The corpus can be large, so it is saved after each trial only if a killed search has to go on exactly, or
+        // would forget a failure.
+        if is_line_due || self.budget.counts_trials() || !self.checkpoint.failed_states.is_empty() {
+            self.save_all()
+        } else {
+            Ok(())
+        }
     }
 
     fn show_progress(&mut self) {

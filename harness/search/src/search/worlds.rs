@@ -91,8 +91,8 @@ impl Probe {
             }
             records.extend(record(outcome));
         }
-        let are_same = matches!(&records[..], [one, other] if one.repeats(other, None).is_ok());
-        (!are_same).then(|| "two simulations of one seed differed; `doctor --deterministic` says why".to_owned())
+        let [one, other] = &records[..] else { return Some("a short simulation has left no record".to_owned()) };
+        one.repeats(other, None).err().map(|reason| format!("two simulations of one seed differed: {reason}"))
     }
 }
 

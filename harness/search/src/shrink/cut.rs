@@ -42,7 +42,9 @@ pub fn cuts(faults: &[PlannedFault]) -> Vec<Cut> {
     cuts.extend(
         last_first().map(|one| Cut::new(format!("with episode {} alone", one + 1), faults, |it| episodes[it] == one)),
     );
-    for last in successors(Some(1), |last| Some(2 * last)).take_while(|last| *last < all && all > FEW_FAULTS) {
+    // Of faults that all wait from the same time on, the plan does not say which come last.
+    let has_last = all > FEW_FAULTS && BTreeSet::from_iter(earliest(faults)).len() > 1;
+    for last in successors(Some(1), |last| Some(2 * last)).take_while(|last| *last < all && has_last) {
         cuts.push(Cut::new(format!("with the last {last} of {all} faults"), faults, |it| it + last >= all));
     }
     cuts.extend(only(faults).chain(without_one(faults)));

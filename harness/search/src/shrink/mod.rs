@@ -24,6 +24,7 @@
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
 mod candidate;
+pub(crate) mod cause;
 pub(crate) mod cut;
 pub(crate) mod features;
 mod needed;

@@ -5,7 +5,7 @@
 //! signature, so the parts that leave some of them out get a second and longer try.
 
 use super::{
-    cut::{cause_of, causes, keeping, only, retained, without_one},
+    cut::{Cut, cause_of, causes, keeping, only, retained, without_one},
     reducer::Reducer,
 };
 use crate::{
@@ -46,6 +46,8 @@ pub struct Reduction {
     tried: Vec<Attempt>,
     running: Vec<(Attempt, Vec<usize>)>,
     replays_begun: u32,
+    /// The parts whose attempts have given no verdict, and so have ruled out nothing.
+    undecided: Vec<Vec<usize>>,
     /// Whether the trials are deterministic. One replay is then enough, and says nothing about other seeds.
     pub(crate) is_exact: bool,
     /// The attempt whose run shows the finding, with the faults after its violation.
@@ -67,6 +69,7 @@ impl Reduction {
             tried: Vec::new(),
             running: Vec::new(),
             replays_begun: 0,
+            undecided: Vec::new(),
             is_exact: false,
         }
     }
@@ -117,10 +120,17 @@ impl Reduction {
         is_best
     }
 
+    /// Notes whether a running attempt has given a verdict, before its end. Without one, its faults may have missed their moment.
+    pub(crate) fn note_verdict(&mut self, attempt: &Attempt, is_judged: bool) {
+        let Some((_, part)) = self.running.iter().find(|(running, _)| running == attempt) else { return };
+        self.undecided.retain(|other| other != part);
+        self.undecided.extend((!is_judged).then(|| part.clone()));
+    }
+
     /// Returns whether each nemesis of the best attempt was left out once.
     pub fn is_shrunk(&self) -> bool {
         let parts = self.without_one();
-        parts.len() <= 1 || parts.iter().all(|part| self.reducer.is_rejected(part))
+        parts.len() <= 1 || parts.iter().all(|part| self.reducer.is_rejected(part) && !self.undecided.contains(part))
     }
 
     /// Returns the number of rounds that a test of one run needs, at the lowest rate that fits the replays so far. Only
@@ -145,7 +155,15 @@ impl Reduction {
             return None;
         }
         let parts = self.reducer.parts(|faults| only(faults).chain(without_one(faults)).collect());
-        let mut attempts = parts.into_iter().map(|cut| (self.attempt(&cut.kept, RETRY, u32::MAX), cut.kept));
+        let mut attempts = parts.into_iter().map(|Cut { kept, .. }| {
+            if self.undecided.contains(&kept) {
+                // The faults keep their times, because the work before them may be needed.
+                let faults = self.reducer.faults(&kept);
+                (Attempt { round: Round { faults, length: self.trial.length }, rounds: 1, is_replay: false }, kept)
+            } else {
+                (self.attempt(&kept, RETRY, u32::MAX), kept)
+            }
+        });
         attempts.find(|(longer, _)| !self.tried.iter().any(|it| it.round == longer.round && it.rounds >= longer.rounds))
     }
 
@@ -195,6 +213,21 @@ mod tests {
     fn described(faults: &[PlannedFault]) -> Vec<String> {
         let starts = earliest(faults).into_iter().map(|ns| ns / 1_000_000_000);
         faults.iter().zip(starts).map(|(fault, start)| format!("{} {start}", fault.kind.name)).collect()
+    }
+
+    #[test]
+    fn an_attempt_without_a_verdict_rules_out_nothing_and_is_repeated_at_its_own_times() {
+        let (mut reduction, mut last_partitions) = (Reduction::new(&trial(), None), Vec::new());
+        while let Some(attempt) = reduction.next(false) {
+            reduction.begin(&attempt);
+            if causes(&attempt.round.faults) == ["partition"].into() {
+                last_partitions = described(&attempt.round.faults);
+            }
+            reduction.note_verdict(&attempt, false);
+            reduction.end(attempt, false);
+        }
+        assert!(!reduction.is_shrunk());
+        assert_eq!(last_partitions, ["partition 4"]);
     }
 
     fn reduced(seen_s: u64, shows: impl Fn(&Attempt) -> bool) -> Reduction {

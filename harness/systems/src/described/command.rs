@@ -18,6 +18,7 @@ use std::{
     time::Duration,
 };
 use tokio::time::timeout;
+use whitewater_engine::world::spare;
 
 /// The number of lines of a command's output that an error quotes, and the characters of each.
 const LINES_QUOTED: usize = 10;
@@ -101,7 +102,13 @@ impl Errand {
         share_pipes(&mut self.command);
         view::enter(self.view, self.command.stdin(Stdio::null()));
         let mut command = tokio::process::Command::from(self.command);
-        let output = timeout(limit, command.kill_on_drop(true).output()).await;
+        let run = async {
+            let child = command.kill_on_drop(true).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
+            // It checks or manages the system, and is none of its users.
+            let _spared = child.id().map(spare);
+            child.wait_with_output().await
+        };
+        let output = timeout(limit, run).await;
         let output = output.map_err(|_| io::Error::other(format!("the command `{name}` took over {}", Span(limit))))?;
         match &output {
             Ok(output) => self.failed_starts.note_end(&launch, output.status, &String::from_utf8_lossy(&output.stderr)),

@@ -12,20 +12,24 @@
 //!
 //! A node without power neither sends nor receives on its links.
 
+pub(super) mod intercept;
 mod packet;
 mod wire;
 
-use super::{ClientProxyCounters, LinkTable, Links, SetDirect};
+use super::{ClientProxyCounters, LinkTable, Links, SetDirect, table::Detour};
 use crate::{history::Link, power::Supply};
+use intercept::{AnswerRule, Interception, Interceptor, Rules};
 use nix::{
     poll::{PollFd, PollFlags, ppoll},
     sys::time::TimeSpec,
 };
 use packet::{PACKET_BYTES_MAX, Packet};
+use simulator::message::Sample;
 use std::{
+    collections::BTreeMap,
     fs::File,
     io::{self, PipeReader, PipeWriter, Read, Write},
-    net::Ipv4Addr,
+    net::{IpAddr, Ipv4Addr},
     ops::Deref,
     os::fd::AsFd,
     sync::{Arc, Weak},
@@ -87,6 +91,9 @@ impl Subnet {
 /// The links of a switched network. Dropping it ends the switch.
 pub struct Switch {
     links: LinkTable,
+    /// The name of each node, and of the clients, by its address.
+    names: BTreeMap<IpAddr, String>,
+    rules: Arc<Rules>,
     /// Tells the thread to end by being closed.
     stop: Option<PipeWriter>,
     thread: Option<JoinHandle<()>>,
@@ -114,10 +121,13 @@ impl Switch {
         };
         let wires = names.iter().map(|from| names.iter().map(|to| wire(from, to)).collect()).collect();
         let (stopped, stop) = io::pipe()?;
-        let carrier = Carrier { subnet, wires, is_holding: false };
+        let rules = Arc::<Rules>::default();
+        let carrier = Carrier { subnet, wires, is_holding: false, interceptor: Interceptor::new(Arc::clone(&rules)) };
+        let addresses = (0..nodes.len()).map(|position| subnet.node(position)).chain([subnet.clients()]);
+        let names = addresses.map(IpAddr::V4).zip(names.into_iter().map(str::to_owned)).collect();
         let thread = thread::Builder::new().name("switch".to_owned());
         let thread = thread.spawn(move || carrier.run(&devices, &stopped, burst))?;
-        Ok(Switch { links, stop: Some(stop), thread: Some(thread) })
+        Ok(Switch { links, names, rules, stop: Some(stop), thread: Some(thread) })
     }
 
     /// Lets packets bypass the switch as long as their link has no fault. `create` returns a function that opens and
@@ -169,6 +179,20 @@ impl Links for Switch {
             bytes_dropped: both_ways().flatten().map(|link| link.bytes_dropped).sum(),
         }
     }
+
+    fn intercept(&self, rule: AnswerRule) -> Option<Interception> {
+        let is_on_route = |link: &Link| {
+            let mut routes = rule.routes.iter().map(|route| route.map(|end| self.names.get(&end)));
+            routes.any(|ends| ends.contains(&Some(&link.from)) && ends.contains(&Some(&link.to)))
+        };
+        let links = self.links.iter().filter(|(link, _)| is_on_route(link));
+        let detour = Detour::new(links.map(|(_, shared)| Arc::clone(shared)).collect());
+        Some(self.rules.add(rule, detour))
+    }
+
+    fn seen_requests(&self) -> Sample {
+        self.rules.sample()
+    }
 }
 
 impl Drop for Switch {
@@ -187,6 +211,7 @@ struct Carrier {
     wires: Vec<Vec<Option<Wire>>>,
     /// Whether packets may be waiting.
     is_holding: bool,
+    interceptor: Interceptor,
 }
 
 impl Carrier {
@@ -195,7 +220,9 @@ impl Carrier {
         let files = devices.iter().map(AsFd::as_fd).chain([stopped.as_fd()]);
         let mut polls: Vec<PollFd<'_>> = files.map(|file| PollFd::new(file, PollFlags::POLLIN)).collect();
         loop {
-            let wait = if self.is_holding { self.release(devices) } else { None };
+            let for_wires = if self.is_holding { self.release(devices) } else { None };
+            let wait = for_wires.into_iter().chain(self.interceptor.expire()).min();
+            self.pass_intercepted(devices);
             // An error can only be an interruption by a signal. No device is then marked as readable.
             if ppoll(&mut polls, wait.map(TimeSpec::from), None).is_err() {
                 continue;
@@ -238,10 +265,20 @@ impl Carrier {
     fn send(&mut self, packet: &Packet<'_>, from: usize, to: usize, devices: &[File]) {
         let Some(wire) = &mut self.wires[from][to] else { return };
         match wire.arrive(packet) {
-            Decision::Forward => forward(wire, &devices[to], packet.bytes()),
+            Decision::Forward => forward(wire, &mut self.interceptor, &devices[to], packet.bytes()),
             Decision::Keep => self.is_holding = true,
             Decision::Reset([back, on]) => {
                 let _ = write(&devices[from], &back).and(write(&devices[to], &on));
+            }
+        }
+        self.pass_intercepted(devices);
+    }
+
+    fn pass_intercepted(&mut self, devices: &[File]) {
+        for mut bytes in self.interceptor.output.drain(..) {
+            let target = Packet::new(&mut bytes).and_then(|it| self.subnet.find(it.target(), devices.len() - 1));
+            if let Some((to, _)) = target {
+                let _repeated_by_tcp = write(&devices[to], &bytes);
             }
         }
     }
@@ -257,7 +294,7 @@ impl Carrier {
                     let _ = write(&devices[from], &reset);
                 }
                 while let Some(packet) = wire.take_next(now) {
-                    forward(wire, &devices[to], &packet);
+                    forward(wire, &mut self.interceptor, &devices[to], &packet);
                 }
                 next = next.into_iter().chain(wire.next()).min();
             }
@@ -267,9 +304,10 @@ impl Carrier {
     }
 }
 
-fn forward(wire: &Wire, device: &File, packet: &[u8]) {
+fn forward(wire: &Wire, interceptor: &mut Interceptor, device: &File, packet: &[u8]) {
     let counters = &wire.link.counters;
-    match write(device, packet) {
+    let passed = if interceptor.takes(packet) { Ok(()) } else { write(device, packet) };
+    match passed {
         Ok(()) => counters.forwarded(1, packet.len() - packet::OFFLOAD_BYTES),
         Err(_) => counters.lock().messages_undeliverable += 1,
     }

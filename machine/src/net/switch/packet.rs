@@ -14,6 +14,11 @@ const NEEDS_CHECKSUM: u8 = 1;
 /// The offset of the two addresses.
 const ADDRESSES: usize = OFFLOAD_BYTES + 12;
 
+/// Returns whether the sender of a packet has left its checksum to the device. No fault has changed such a packet.
+pub(super) fn lacks_checksum(bytes: &[u8]) -> bool {
+    bytes[0] & NEEDS_CHECKSUM != 0
+}
+
 /// A packet with its offload header.
 pub(super) struct Packet<'a>(&'a mut [u8]);
 

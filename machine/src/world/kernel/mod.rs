@@ -3,6 +3,7 @@
 pub(super) mod descendants;
 mod real;
 mod simulated;
+mod sockets;
 
 use super::{
     WorldError,
@@ -11,7 +12,7 @@ use super::{
 use crate::{
     clock::NodeClock,
     disk::{FileSystem, NodeDisk},
-    net::{Network, Subnet, Switch},
+    net::{Network, Spared, Subnet, Switch},
     output::Output,
     own_failure::FirstError,
     users::User,
@@ -47,6 +48,9 @@ pub(super) trait Kernel: Sync {
 
     /// Looks up the connections that exist at this moment.
     fn peers(&self) -> io::Result<Peers>;
+
+    /// Returns the local and the remote address of each TCP connection of a process.
+    fn connections(&self, pid: u32) -> Vec<[SocketAddr; 2]>;
 
     /// Lets the messages of links without a fault bypass this process, if the kernel can record them.
     fn bypass_proxies(&self, network: &Network);
@@ -113,6 +117,12 @@ pub(super) fn spawn_with_new_id() -> Spawn {
 #[doc(hidden)]
 pub fn open_output(path: &Path, error: &Arc<FirstError>) -> io::Result<Output> {
     kernel().open_output(path, error)
+}
+
+/// Keeps the faults that answer requests from a process and its descendants.
+#[doc(hidden)]
+pub fn spare(pid: u32) -> Spared {
+    Spared::new(pid, |pid| kernel().connections(pid))
 }
 
 /// Declares that this process only appends to a file. A simulation adds its bytes to the fingerprint.

@@ -1,6 +1,6 @@
 //! The parts of a world on the real kernel: TUN devices, virtual cables, FUSE, a tracer for the clocks, and pipes.
 
-use super::{ChecksumErrors, Descendants, Kernel, Peers, Spawn, spawn_with_new_id};
+use super::{ChecksumErrors, Descendants, Kernel, Peers, Spawn, sockets, spawn_with_new_id};
 use crate::{
     clock::NodeClock,
     disk::{FileSystem, NodeDisk},
@@ -16,11 +16,10 @@ use crate::{
     },
 };
 use std::{
-    collections::BTreeMap,
     ffi::CString,
     fs::{self, File},
     io,
-    net::{Ipv4Addr, SocketAddr, SocketAddrV4},
+    net::{Ipv4Addr, SocketAddr},
     os::unix::fs::FileExt,
     path::Path,
     process::Command,
@@ -51,8 +50,12 @@ impl Kernel for Real {
     }
 
     fn peers(&self) -> io::Result<Peers> {
-        let sockets = established(&fs::read_to_string("/proc/net/tcp")?);
-        Ok(Box::new(move |pid| inodes(pid).iter().filter_map(|inode| sockets.get(inode).copied()).collect()))
+        let all = sockets::established(&fs::read_to_string("/proc/net/tcp")?);
+        Ok(Box::new(move |pid| sockets::inodes(pid).iter().filter_map(|inode| Some(all.get(inode)?[1])).collect()))
+    }
+
+    fn connections(&self, pid: u32) -> Vec<[SocketAddr; 2]> {
+        sockets::of(pid)
     }
 
     fn bypass_proxies(&self, _: &Network) {}
@@ -142,32 +145,6 @@ impl Kernel for Real {
     fn create_clock(&self, node: &Namespace) -> Result<Arc<NodeClock>, WorldError> {
         NodeClock::create(node.processes()).map_err(WorldError::Clock)
     }
-}
-
-/// Returns the remote address of each established connection, by the inode of its socket.
-fn established(table: &str) -> BTreeMap<u64, SocketAddr> {
-    const ESTABLISHED: &str = "01";
-    let connection = |line: &str| {
-        let mut fields = line.split_ascii_whitespace();
-        let (remote, state) = (fields.nth(2)?, fields.next()?);
-        // Most connections on a busy machine are closed ones, so these are skipped early.
-        (state == ESTABLISHED).then_some(())?;
-        Some((fields.nth(5)?.parse().ok()?, address(remote)?))
-    };
-    table.lines().skip(1).filter_map(connection).collect()
-}
-
-/// Parses an address such as `0100007F:1F90`: an IPv4 address as an integer in the machine's byte order, and a port.
-fn address(text: &str) -> Option<SocketAddr> {
-    let (ip, port) = text.split_once(':')?;
-    let ip = Ipv4Addr::from(u32::from_str_radix(ip, 16).ok()?.to_ne_bytes());
-    Some(SocketAddrV4::new(ip, u16::from_str_radix(port, 16).ok()?).into())
-}
-
-fn inodes(pid: u32) -> Vec<u64> {
-    let Ok(entries) = fs::read_dir(format!("/proc/{pid}/fd")) else { return Vec::new() };
-    let targets = entries.flatten().filter_map(|entry| fs::read_link(entry.path()).ok());
-    targets.filter_map(|target| target.to_str()?.strip_prefix("socket:[")?.strip_suffix(']')?.parse().ok()).collect()
 }
 
 /// Returns the sum over all protocols. Each has a line with the names of its counters, followed by one with the values.

@@ -15,7 +15,14 @@ use crate::{
     },
 };
 use simulator::guest;
-use std::{fs::File, io, net::Ipv4Addr, path::Path, process::Command, sync::Arc};
+use std::{
+    fs::File,
+    io,
+    net::{Ipv4Addr, SocketAddr},
+    path::Path,
+    process::Command,
+    sync::Arc,
+};
 use whitewater_linux::{child::Child, users::Owner};
 
 pub(super) struct Simulated;
@@ -35,6 +42,10 @@ impl Kernel for Simulated {
 
     fn peers(&self) -> io::Result<Peers> {
         Ok(Box::new(guest::peers))
+    }
+
+    fn connections(&self, pid: u32) -> Vec<[SocketAddr; 2]> {
+        guest::connections(pid)
     }
 
     fn bypass_proxies(&self, network: &Network) {

@@ -284,8 +284,10 @@ impl<'a> Draft<'a> {
         let new = Vec::from_iter(lines.iter().filter(|line| kinds.insert((&line.node, masked(&line.text)))));
         let mut chosen = Vec::new();
         for fault in faults {
-            let period =
-                fault.started.unwrap_or(0)..=fault.healed.unwrap_or(self.end).saturating_add(self.records.recently());
+            let end = fault.healed.unwrap_or(self.end);
+            // A line after the start of a later fault may be a reaction to that one.
+            let later = self.run.faults.iter().filter_map(|other| other.started).filter(|start| *start > end);
+            let period = fault.started.unwrap_or(0)..=later.fold(end.saturating_add(self.records.recently()), u64::min);
             let reactions = new
                 .iter()
                 .filter(|line| period.contains(&line.time) && (is_involved(&line.node) || hits(fault, &line.node)));

@@ -79,17 +79,18 @@ impl Kernel {
             "maps" => self.list_maps(tid),
             "mounts" => self.mount_table(tid)?,
             "mountinfo" => self.mount_info(tid)?,
-            "peers" => self.peers(tid),
+            "connections" => self.connections(tid),
             _ => return None,
         })
     }
 
-    /// See [`crate::guest::peers`].
-    fn peers(&mut self, pid: Tid) -> String {
+    /// See [`crate::guest::connections`].
+    fn connections(&mut self, pid: Tid) -> String {
         let files = self.processes.get(&pid).map(|process| process.descriptors.clone()).unwrap_or_default();
         let line = |file| {
             let Kind::Socket(socket) = self.file(file).kind else { return None };
-            Some(format!("{}\n", self.network().socket(socket).peer().ok()?))
+            let socket = self.network().socket(socket);
+            Some(format!("{} {}\n", socket.local, socket.peer().ok()?))
         };
         files.into_values().filter_map(line).collect()
     }

@@ -44,6 +44,7 @@ cfg_if! { if #[cfg(all())] {
     mod preempt;
     mod stop;
     mod message;
+    mod answer;
 }}
 
 pub(crate) use corrupt::UNEXPLAINED;

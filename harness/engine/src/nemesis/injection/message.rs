@@ -47,19 +47,24 @@ impl NemesisContext<'_> {
             }
         }
         let caught = self.catch(awaited).await.map_err(|error| format!("the simulator has refused it: {error}"))?;
-        let (trap, Sent { message, time, .. }) = caught.ok_or("no such message was sent in the time for faults")?;
+        let (trap, sent) = caught.ok_or("no such message was sent in the time for faults")?;
 
         let now = self.now();
         (planned.start_ns, planned.end_ns) = (now, now + planned.end_ns - planned.start_ns);
-        let [from, to] = [message.from, message.to].map(|address| hosts.name(address));
+        let [from, to] = [sent.message.from, sent.message.to].map(|address| hosts.name(address));
         let is_aimed = planned.aim != Aim::Named || !planned.nodes.is_empty() || !planned.links.is_empty();
         if !is_aimed || planned.kind.traits.message_fate.is_some() {
             planned.nodes = vec![if from == Link::CLIENTS { to } else { from }.to_owned()];
         }
-        fault.parameters.insert(Fault::MESSAGE.to_owned(), hosts.between_nodes(&message).to_string().into());
-        fault.parameters.insert(SENT_AT.to_owned(), now.saturating_sub(monotonic_ns().saturating_sub(time)).into());
-        fault.parameters.extend((message.stack != 0).then(|| (STACK.to_owned(), message.stack.into())));
+        self.note_message(&sent, &hosts, fault);
         Ok(trap)
+    }
+
+    pub(super) fn note_message(&self, Sent { message, time, .. }: &Sent, hosts: &Hosts, fault: &mut Fault) {
+        let sent_at = self.now().saturating_sub(monotonic_ns().saturating_sub(*time));
+        fault.parameters.insert(Fault::MESSAGE.to_owned(), hosts.between_nodes(message).to_string().into());
+        fault.parameters.insert(SENT_AT.to_owned(), sent_at.into());
+        fault.parameters.extend((message.stack != 0).then(|| (STACK.to_owned(), message.stack.into())));
     }
 
     async fn awaited(&self, planned: &PlannedFault, hosts: &Hosts) -> Result<Awaited, String> {

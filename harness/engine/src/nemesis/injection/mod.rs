@@ -6,6 +6,7 @@ mod inside;
 mod links;
 pub(super) mod message;
 pub(super) mod paced;
+pub(super) mod request;
 pub(super) mod rule;
 pub(super) mod run;
 pub(super) mod turn;

@@ -153,6 +153,7 @@ impl PlannedFault {
             || self.awaited_write().is_some()
             || self.awaits_point()
             || self.awaits_message()
+            || self.kind.traits.answer.is_some()
             || self.kind.traits.at_call == Some(AtCall::Error)
     }
 }

@@ -4,6 +4,7 @@ use super::{Domain, Parameter, PlannedFault, event::after};
 use crate::{history::Link, nearest::find_named, points::MessageKind, test::Test};
 use simulator::message::{Content, words};
 use std::str::FromStr;
+use whitewater_protocols::RequestKind;
 
 /// A parameter that every kind of fault can have. It is no [`Event`](super::Event), because that type cannot gain variants.
 pub const AT_MESSAGE: Parameter = Parameter::new(
@@ -46,6 +47,11 @@ fn parse_content(text: &str) -> Option<(Content, &str)> {
     if let Some(rest) = after(text, "a message") {
         return Some((Content::ANY, rest));
     }
+    if let Some((quoted, rest)) = text.strip_prefix('`').and_then(|text| text.split_once('`'))
+        && let Some(request) = RequestKind::parse(quoted)
+    {
+        return Some((Content::Request(request.ok()?), rest));
+    }
     if let Some((first, rest)) = parse_words(text) {
         let earlier = after(rest, "after").filter(|_| first.len() == 1);
         let (after, rest) = earlier.map_or(Some((Vec::new(), rest)), parse_words)?;
@@ -67,6 +73,9 @@ impl FromStr for AwaitedMessage {
     fn from_str(text: &str) -> Result<AwaitedMessage, String> {
         let text = Vec::from_iter(text.split_whitespace()).join(" ");
         for quoted in text.split('`').skip(1).step_by(2).map(str::trim) {
+            if RequestKind::parse(quoted).transpose()?.is_some() {
+                continue;
+            }
             let known = words(quoted.as_bytes()).join(" ");
             if known != quoted || known.is_empty() {
                 let advice = if known.is_empty() { "a message".to_owned() } else { format!("`{known}`") };
@@ -86,13 +95,25 @@ impl PlannedFault {
         self.parameters.name(AT_MESSAGE.name).map(str::parse)
     }
 
+    /// Returns whether the simulator has to catch its message. The switch finds the request of an answer, also in real runs.
     pub(crate) fn awaits_message(&self) -> bool {
-        self.kind.traits.message_fate.is_some() || self.parameters.name(AT_MESSAGE.name).is_some()
+        let is_named = self.parameters.name(AT_MESSAGE.name).is_some() && self.kind.traits.answer.is_none();
+        self.kind.traits.message_fate.is_some() || is_named
     }
 
     #[doc(hidden)]
     pub fn await_message(&mut self, kind: &MessageKind) {
         self.parameters.set_name(AT_MESSAGE.name, &kind.to_string());
+    }
+
+    /// Lets the fault wait until so many messages of this kind have come.
+    #[doc(hidden)]
+    pub fn await_messages(&mut self, kind: &MessageKind, times: u64) {
+        if times == 1 {
+            self.await_message(kind);
+        } else {
+            self.parameters.set_name(AT_MESSAGE.name, &format!("{kind} {times} times"));
+        }
     }
 }
 

@@ -1,5 +1,6 @@
 //! The faults of a run as data: drawn from the seed, or read from a schedule. This module is pure.
 
+pub(super) mod answer;
 pub(super) mod call;
 mod contract;
 pub(super) mod cue;

@@ -220,7 +220,7 @@ impl PlannedFault {
     /// nothing, so its targets are still chosen when it begins.
     fn hit_again(&mut self, outcome: &Fault) {
         match self.aim {
-            _ if self.kind.traits.message_fate.is_some() => {}
+            _ if self.kind.traits.message_fate.is_some() || self.kind.traits.answer.is_some() => {}
             Aim::Links(_) if self.links.is_empty() => {
                 let links = if outcome.links.is_empty() { &outcome.links_cut } else { &outcome.links };
                 self.links.clone_from(links);

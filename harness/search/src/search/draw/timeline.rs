@@ -197,6 +197,8 @@ impl Timeline {
             _ => self.rng.seldom(),
         };
         Some(match (kind.aims, kind.needs, step.links) {
+            // An answer comes from a dependency, whichever nodes the episode is about.
+            _ if kind.traits.answer.is_some() => Place::Chosen(Aim::Nodes(Target::All)),
             _ if nodes.is_empty() => return None,
             (_, Need::Rate, _) => Place::Chosen(Aim::Nodes(Target::All)),
             // An action has a target of its own.

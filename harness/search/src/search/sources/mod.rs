@@ -1,6 +1,7 @@
 //! The sources of trials. Each is one technique: it proposes trials, observes their outcomes, and owns its state.
 
 mod absences;
+mod answers;
 mod breadth;
 mod catch_ups;
 mod contention;
@@ -47,6 +48,8 @@ pub(super) const SOURCES: &[Entry] = &[
     Entry::of::<random::Random>("random", 3, 1, 1),
     Entry::of::<outages::Outages>("outages", 1, 1, 8),
     Entry::of::<crash_points::Messages>("messages", 3, 1, 8),
+    // Most other faults only keep an answer from its client, which is one of these answers.
+    Entry::of::<answers::Answers>("answers", 3, 1, 16),
     // More than all other sources of real trials together, whose trials are several times as long.
     Entry::of::<contention::Contention>("contention", 64, 1, 64),
 ];
@@ -87,6 +90,10 @@ pub(super) trait Source: Save {
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Stage {
     PlainFaults,
+    /// The first trial of answers. It gives a user of a dependency dozens of different errors, and the plain faults of that
+    /// dependency only break its connections.
+    FirstAnswers,
+    PlainFaultsOfDependency,
     /// The first trial of a list of steps. It tries dozens of them, which makes it worth more than any later one.
     FirstSteps,
     /// The plain faults that have had no effect. Their trials are longer, and may have none again.

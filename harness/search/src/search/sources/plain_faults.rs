@@ -34,12 +34,19 @@ pub(super) struct PlainFaults {
 pub(in crate::search) struct PlainFault<'a> {
     pub role: &'a str,
     pub kind: &'static FaultKind,
+    variant_words: String,
 }
 
 impl PlainFault<'_> {
     /// Stored searches count by this name.
     pub fn name(&self) -> String {
-        format!("{} {}", self.kind.family().name, self.role)
+        format!("{} {}{}", self.kind.family().name, self.role, self.variant_words)
+    }
+
+    fn has_worked_in_any_variant(&self, state: &State) -> bool {
+        let own = format!("{} {}", self.kind.family().name, self.role);
+        let mut tallies = state.coverage.plain_faults.iter();
+        tallies.any(|(name, tally)| tally.worked > 0 && name.split(',').next() == Some(&own))
     }
 
     pub fn restarts(&self) -> bool {
@@ -62,7 +69,7 @@ impl Space {
             let mut kinds = Vec::from_iter(kinds.copied());
             // A power failure can show the most, so it comes first, while the trial surely has time.
             kinds.sort_by_key(|kind| kind.needs != Need::Power);
-            faults.extend(kinds.into_iter().map(|kind| PlainFault { role, kind }));
+            faults.extend(kinds.into_iter().map(|kind| PlainFault { role, kind, variant_words: self.variant_words() }));
         }
         faults.sort_by_key(|fault| (!fault.restarts(), self.system.spec().role(Some(fault.role)).is_dependency));
         faults
@@ -125,9 +132,19 @@ impl Source for PlainFaults {
         }
     }
 
+    /// It has no other trials.
+    fn has_untried(&self) -> bool {
+        true
+    }
+
     fn stage(&self, draw: &Draw<'_>) -> Stage {
         match self.next_group(draw).first() {
+            // A system may have dozens of variants, whose plain faults would take all of the budget.
+            Some(first) if first.has_worked_in_any_variant(draw.state) => Stage::Shared,
             Some(first) if self.tries.contains_key(&first.name()) => Stage::PlainFaultsAgain,
+            Some(first) if draw.space.system.spec().role(Some(first.role)).is_dependency => {
+                Stage::PlainFaultsOfDependency
+            }
             _ => Stage::PlainFaults,
         }
     }
@@ -154,7 +171,7 @@ impl PlainFaults {
 impl Timeline {
     /// A power failure or a stop hits all nodes of the role, so that none can repair another. The other faults hit the leader,
     /// or any node if there is none.
-    fn plain_fault(&mut self, PlainFault { role, kind }: &PlainFault<'_>) -> Option<PlannedFault> {
+    fn plain_fault(&mut self, PlainFault { role, kind, .. }: &PlainFault<'_>) -> Option<PlannedFault> {
         self.begin_episode();
         let nodes = self.trial.test.nodes_of(role).unwrap_or_else(|| self.trial.test.node_names());
         let one = Place::Nodes(vec![nodes.first()?.clone()]);

@@ -2,7 +2,7 @@
 //! or has other settings, begins with new sources.
 
 use crate::{
-    search::{cost::Costs, scheduler::Scheduler},
+    search::{cost::Costs, scheduler::Scheduler, triage::FailedState},
     store::read_json,
 };
 use serde::{Deserialize, Serialize};
@@ -15,6 +15,9 @@ pub(in crate::search) struct Checkpoint {
     /// By the [ID](crate::search::Space::id) of their variant.
     pub schedulers: BTreeMap<u64, Scheduler>,
     pub costs: Costs,
+    /// The crash states that no run has confirmed or refuted yet.
+    #[serde(default)]
+    pub failed_states: Vec<FailedState>,
 }
 
 impl Checkpoint {

@@ -33,6 +33,10 @@ pub struct Coverage {
     #[doc(hidden)]
     #[serde(default)]
     pub messages: Points,
+    /// The faults by the kind of their HTTP request, and then by their answer.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub answers: BTreeMap<String, BTreeMap<String, Tally>>,
     /// The faults of each role that every system should bear, by names such as `kill worker`.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -137,6 +141,9 @@ impl Coverage {
         Tally::merge(&mut self.actions, other.actions);
         Tally::merge(&mut self.plain_faults, other.plain_faults);
         Tally::merge(&mut self.workloads, other.workloads);
+        for (request, tallies) in other.answers {
+            Tally::merge(self.answers.entry(request).or_default(), tallies);
+        }
         for (name, time) in other.situations {
             let first = self.situations.entry(name).or_default();
             *first = first.iter().copied().chain(time).reduce(f64::min);
@@ -164,14 +171,21 @@ impl Coverage {
     }
 
     /// Returns the lists that a search works through, each with the number of its items that have had a try, and of all.
-    pub(in crate::search) fn lists(&self) -> [(&'static str, usize, usize); 3] {
+    pub(in crate::search) fn lists(&self) -> [(&'static str, usize, usize); 4] {
         let plain = self.plain_faults.values();
         let of_points = |name, all: &Points| (name, all.rows().filter(|row| row.is_tried()).count(), all.rows().len());
         [
             ("plain faults", plain.clone().filter(|tally| tally.worked > 0).count(), plain.len()),
             of_points("crash points", &self.points),
             of_points("messages", &self.messages),
+            ("answers", self.all_answers().filter(|tally| tally.worked > 0).count(), self.all_answers().count()),
         ]
+    }
+
+    /// Returns the tally of each pair of a request and an answer.
+    #[doc(hidden)]
+    pub fn all_answers(&self) -> impl Iterator<Item = &Tally> + Clone {
+        self.answers.values().flat_map(BTreeMap::values)
     }
 
     pub fn untested_actions(&self) -> Vec<&str> {

@@ -5,6 +5,7 @@ use crate::verdict::{Evidence, GapKind, Identity, Topic};
 use serde::{Deserialize, Serialize};
 use simulator::Observations;
 use std::{collections::BTreeMap, fmt};
+use whitewater_protocols::Unreadable;
 
 /// Stored searches have the names of the variants and of their fields. `Unknown` is a kind of a later version, which may
 /// stand for a bug.
@@ -21,6 +22,12 @@ pub(in crate::search) enum Gap {
     LateOutageNotRepeated,
     PointsRuledOut,
     TooManyPoints,
+    TooManyRequests,
+    UnreadableRequests {
+        from: String,
+        to: String,
+        reason: Unreadable,
+    },
     UncheckedFault,
     UncheckedStates,
     FirstStartSpared,
@@ -63,6 +70,10 @@ impl fmt::Display for Gap {
                 "the given settings ruled out crash points and scenarios, whose trials need their own length and faults"
             }
             Gap::TooManyPoints => "there were too many crash points to note them all, so some were not tried",
+            Gap::TooManyRequests => {
+                "there were too many kinds of requests to note them all, so some got no error answers"
+            }
+            Gap::UnreadableRequests { from, to, reason } => &format!("between {from} and {to}, {}", reason.words()),
             Gap::UncheckedFault => "no check followed a fault, so it does not count as tried",
             Gap::UncheckedStates => "crash states do not count as tried, because no `eventually_` command checks them",
             Gap::FirstStartSpared => {
@@ -170,7 +181,9 @@ impl Gaps {
     /// Returns the reason why the search proves nothing, if a single gap is enough for that.
     pub(super) fn obstacle(&self) -> Option<&'static str> {
         self.rows.iter().find_map(|row| match row.gap {
-            Gap::UnconfirmedState => Some("a crash state may show a bug; give the search more time"),
+            Gap::UnconfirmedState => {
+                Some("a crash state may show a bug; give the search more time, or begin a new one")
+            }
             Gap::Unknown(_) => Some("the search has left out a check that this version of Whitewater does not know"),
             _ => None,
         })

@@ -99,13 +99,17 @@ impl Points {
         self.rows.get(key)
     }
 
-    /// Adds a point if it is new. Returns the key that stands for it, unless the table is full.
-    pub(in crate::search) fn add(&mut self, variant: &Option<String>, point: &Point, now_s: f64) -> Option<Key> {
-        let folded = match point {
+    /// Returns the point that stands for this one.
+    pub(in crate::search) fn fold(&mut self, point: &Point) -> Point {
+        match point {
             Point::File(point) => Point::File(self.names.fold(point)),
             Point::Message(point) => Point::Message(self.names.fold_message(point)),
-        };
-        let key = (variant.clone(), folded);
+        }
+    }
+
+    /// Adds a point if it is new. Returns the key that stands for it, unless the table is full.
+    pub(in crate::search) fn add(&mut self, variant: &Option<String>, point: &Point, now_s: f64) -> Option<Key> {
+        let key = (variant.clone(), self.fold(point));
         if self.rows.len() < POINTS_MAX {
             let (variant, point) = key.clone();
             let new = PointRow {

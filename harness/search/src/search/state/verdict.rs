@@ -34,7 +34,7 @@ impl State {
             remarks.push(format!("in the variant {variant}, these features never worked: {}", features.join(", ")));
         }
         let plain = self.coverage.plain_faults.iter().filter(|(_, tally)| tally.worked == 0);
-        let plain = Vec::from_iter(plain.map(|(name, _)| name.as_str())).join(", ");
+        let plain = Vec::from_iter(plain.map(|(name, _)| name.as_str())).join("; ");
         remarks.extend((!plain.is_empty()).then(|| format!("these faults of roles were not tested: {plain}")));
         remarks.extend(self.untried());
         remarks.extend((self.deterministic_trials == 0 && self.trials > 0).then(|| ONLY_REAL.to_owned()));
@@ -81,6 +81,11 @@ impl State {
             let untried = table.rows().filter(|point| !point.is_tried()).count();
             remarks.extend((untried > 0).then(|| format!("{name} without a try: {untried} of {}", table.rows().len())));
         }
+        let answers = self.coverage.all_answers();
+        let untried = answers.clone().filter(|tally| tally.worked == 0).count();
+        remarks.extend(
+            (untried > 0).then(|| format!("answers to requests without a try: {untried} of {}", answers.count())),
+        );
         let kinds = FAMILIES.iter().flat_map(|family| family.kinds);
         let mut of_errors = kinds.filter(|kind| kind.traits.at_call == Some(AtCall::Error));
         let without_error = points().filter(|point| point.errors == 0).count();

@@ -6,7 +6,7 @@ use crate::{
     nemesis::{PlannedFault, Round},
     points::{Crash, Recording, TriedState},
     search::{
-        Search,
+        Search, Trial,
         sources::{AFTERWARDS, MARGIN},
         state::Gap,
         task::Task,
@@ -14,13 +14,16 @@ use crate::{
     series::Proposal,
     test::CommandKind::Eventually,
 };
-use std::{rc::Rc, time::Duration};
+use serde::{Deserialize, Serialize};
+use std::time::Duration;
 
-#[derive(Clone)]
+#[derive(Clone, Serialize, Deserialize)]
 pub(in crate::search) struct FailedState {
+    /// Tells it from the other open ones.
+    number: u64,
     pub source: String,
     /// The trial that has built the state.
-    walk: Rc<Proposal>,
+    walk: Trial,
     state: TriedState,
     /// `None` if a check did not end.
     observed: Option<Observed>,
@@ -42,20 +45,31 @@ impl Search<'_> {
         let last = recording.states.iter().rfind(|state| state.checked_at.is_some());
         let failed = violations.into_iter().filter_map(|it| Some((state_at(it.time).or(last)?, Some(it))));
         let hung = recording.states.iter().filter(|state| state.has_hung).map(|state| (state, None));
-        let walk = Rc::new(proposal.clone());
+        let walk = Trial::new(proposal.test.clone(), proposal.faults.clone());
         for (state, observed) in failed.chain(hung) {
             if !observed.as_ref().is_some_and(|observed| self.has_found(observed, state.crash)) {
                 let failed = FailedState {
+                    number: self.checkpoint.failed_states.last().map_or(0, |last| last.number + 1),
                     source: source.to_owned(),
-                    walk: Rc::clone(&walk),
+                    walk: walk.clone(),
                     state: state.clone(),
                     observed,
                     is_exact: false,
                 };
+                self.checkpoint.failed_states.push(failed.clone());
                 self.triage.failed_states.push(failed);
                 self.state.gaps.add(Gap::UnconfirmedState, 1);
             }
         }
+    }
+
+    /// Lets the states wait again that an earlier search has left open. The gap of one that the checkpoint lacks stays.
+    pub(in crate::search) fn resume_failed_states(&mut self) {
+        let open = &mut self.checkpoint.failed_states;
+        open.retain(|it| self.variants.spaces.iter().any(|space| space.usual.variant == it.walk.test.variant));
+        self.triage.failed_states.clone_from(open);
+        let unconfirmed = self.state.gaps.trials(&Gap::UnconfirmedState).max(open.len() as u64);
+        self.state.gaps.set(Gap::UnconfirmedState, unconfirmed);
     }
 
     /// Returns whether a finding has this symptom, and needs no other nemesis than that of the crash.
@@ -68,7 +82,7 @@ impl Search<'_> {
     /// Returns the run for a failed state, if there is one.
     pub(in crate::search) fn next_confirmation(&mut self) -> Option<(Proposal, Task)> {
         let failed = self.triage.failed_states.pop()?;
-        let (Proposal { test, faults, .. }, TriedState { passing, crash, .. }) = (&*failed.walk, &failed.state);
+        let (Trial { test, faults, .. }, TriedState { passing, crash, .. }) = (&failed.walk, &failed.state);
         let kind = self.variants.of(&test.variant).kind_for_crash(*crash)?;
         let random = if let Crash::PartialLoss(random) = crash { *random } else { 0 };
         let mut fault = PlannedFault::at_once(kind, &passing.node, random, test);
@@ -94,6 +108,7 @@ impl Search<'_> {
         if !has_failed && !failed.is_exact {
             return self.triage.failed_states.push(FailedState { is_exact: true, ..failed });
         }
+        self.checkpoint.failed_states.retain(|open| open.number != failed.number);
         self.state.gaps.close(Gap::UnconfirmedState);
         self.state.failed_states.add(has_failed);
         if !has_failed {

@@ -177,6 +177,7 @@ impl Search<'_> {
     pub(in crate::search) fn end_attempt(
         &mut self,
         (number, attempt): (u32, Attempt),
+        is_judged: bool,
         mut violations: Vec<Observed>,
         run: SourcedRun<'_>,
     ) -> Result<(), Failure> {
@@ -189,6 +190,7 @@ impl Search<'_> {
         if is_replay && !reduction.is_exact {
             shrinking.features.end(&shrinking.test.features, shown.as_ref().is_some_and(|it| it.is_like(&first)));
         }
+        reduction.note_verdict(&attempt, is_judged);
         if let (true, Some(shown)) = (reduction.end(attempt, shown.is_some()), shown) {
             self.replace_first(number, shown, run.folder)?;
         }

@@ -35,7 +35,6 @@ pub use findings::MESSAGES_MAX;
 pub(super) use findings::{SourcedRun, thin_out};
 pub(super) use longer::late_service;
 pub use observed::Observed;
-pub(crate) use observed::nemeses_before;
 pub use printed::{PRINTED_MAX, printed_folder};
 pub use signature::{Signature, cause};
 

@@ -1,31 +1,17 @@
 //! The violations and the missed limits of a trial, each as the data by which a search compares it with others.
 
-use super::signature::{Signature, nemeses_until};
+use super::signature::Signature;
 use crate::{
-    checker::{AvailabilityRule, Checker as _, Results},
+    checker::Results,
     pattern,
-    shrink::Symptom,
+    shrink::{
+        Symptom,
+        cause::{nemeses_before, onset},
+    },
     verdict::{Accusation, Evidence, Identity, PROCESSES},
 };
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
-
-/// An outage counts from the last success, so the fault that causes it begins a little later: within this time.
-const ONSET_NS: u64 = 500_000_000;
-
-/// Returns the time by which the cause of a failure had begun.
-fn onset(failure: &Accusation) -> Option<u64> {
-    let delay = if failure.checker == AvailabilityRule.name() { ONSET_NS } else { 0 };
-    failure.time.map(|time| time + delay)
-}
-
-/// Returns the nemeses that may have caused a failure of the run with these results.
-pub(crate) fn nemeses_before(failure: &Accusation, results: &Results) -> BTreeSet<String> {
-    match &failure.origin.control {
-        Some(control) => control.nemeses.clone(),
-        None => nemeses_until(results, onset(failure)),
-    }
-}
 
 /// One symptom in one trial.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,13 +1,9 @@
 //! Signatures, by which a search tells a new finding from one that it knows.
 
-use crate::{checker::Results, history::Fault, nemesis::Family, shrink::cut::acts_as};
+pub use crate::shrink::cause::cause;
+use crate::shrink::cut::acts_as;
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeSet, fmt};
-
-/// Returns the nemesis that stands for this one in a signature. Some differ only in the moments of their faults.
-pub fn cause(nemesis: &str) -> &str {
-    Family::find(nemesis).and_then(|family| family.kinds[0].traits.cause).unwrap_or(nemesis)
-}
 
 /// The kind of a violation, and the nemeses that it needs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -42,12 +38,6 @@ impl fmt::Display for Signature {
             Some((last, others)) => write!(f, "{} under {} and {last}", self.kind, others.join(", ")),
         }
     }
-}
-
-/// Returns the nemeses whose faults had begun at this time, or at all if it is not known.
-pub(in crate::search) fn nemeses_until(results: &Results, time: Option<u64>) -> BTreeSet<String> {
-    let is_before = |fault: &&Fault| fault.started.is_some_and(|started| time.is_none_or(|time| started <= time));
-    results.faults.iter().filter(is_before).map(|fault| cause(&fault.nemesis).to_owned()).collect()
 }
 
 #[cfg(test)]

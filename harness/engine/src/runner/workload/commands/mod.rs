@@ -13,6 +13,7 @@ mod exits;
 mod first;
 mod junit;
 mod load;
+mod outcomes;
 mod place;
 mod process;
 mod quiet;

@@ -3,6 +3,7 @@
 use super::{
     CommandRunner, POLL, Place,
     ending::{Cut, Finished, NodeState},
+    outcomes::{self, Outcomes},
     quiet,
 };
 use crate::{
@@ -12,6 +13,7 @@ use crate::{
     launch::{Launch, words_before_script},
     lock,
     mask::plain,
+    net::Spared,
     output::Output,
     own_failure::{FirstError, Part},
     runner::recovery::measure::Answer,
@@ -40,6 +42,8 @@ use std::{
 use tokio::time::sleep;
 
 const LOG: &str = "output.txt";
+/// The extension of the file from which a check reads the outcomes of the drivers.
+const OUTCOMES: &str = "outcomes";
 const UNBUFFERED: &str = "PYTHONUNBUFFERED";
 /// The extension of the folder for the assertions of one start after the last checks. These checks may have made them false.
 const AFTER_CHECKS: &str = "assertions";
@@ -83,6 +87,10 @@ pub(super) struct Started<'a> {
     group: Group,
     pub launch: Launch,
     pub junit: PathBuf,
+    /// The file to which a driver writes its outcomes, or from which a check reads them.
+    outcomes: PathBuf,
+    /// No fault answers the requests of a check.
+    _spared: Option<Spared>,
     output: PathBuf,
     /// Writes that file.
     log: Output,
@@ -131,6 +139,13 @@ impl CommandRunner<'_> {
         }
         let junit = output.with_extension("xml");
         command.env("WHITEWATER_JUNIT", &junit);
+        let is_check = CommandKind::is(name, CommandKind::CHECKS);
+        let outcomes = if is_check {
+            outcomes::file_of_check(&self.notes, output.with_extension(OUTCOMES))?
+        } else {
+            outcomes::file_of_driver(&self.notes, number)
+        };
+        command.env(outcomes::VARIABLE, &outcomes);
         let cued_seed = cluster.activity.later_seed.get().or(cluster.activity.branch_seed.get());
         let seed = cued_seed.copied().unwrap_or(cluster.test().seed);
         // Shells compute with signed numbers.
@@ -165,7 +180,7 @@ impl CommandRunner<'_> {
             }
             Err(error) => return Err(error),
         };
-        let group = Group(child.id());
+        let (group, spared) = (Group(child.id()), is_check.then(|| crate::world::spare(child.id())));
         let is_in_time = self.can_start(place, node) && self.node_state(place, node).main == before.main;
         if !child.stdin.take().is_some_and(|mut gate| is_in_time && gate.write_all(b"\n").is_ok()) {
             assertions.inspect(|file| file.retire());
@@ -180,6 +195,8 @@ impl CommandRunner<'_> {
             group,
             launch,
             junit,
+            outcomes,
+            _spared: spared,
             output,
             log,
             log_error,
@@ -227,6 +244,8 @@ impl Started<'_> {
         let text =
             &output.text[output.text.floor_char_boundary(output.text.len().saturating_sub(OUTPUT_BYTES as usize))..];
         let mut finished = self.finished(status, cut.filter(|_| is_killed(status)), text, output.last_words.clone());
+        let outcomes = self.take_outcomes(status)?;
+        self.judge_outcomes(&mut finished, &outcomes, &mut output.last_words);
         self.judge_tests(&mut finished, status, &output);
         if let Some(sentence) = self.take_violated_assertion()
             && finished.completion.outcome != Outcome::Fail
@@ -251,6 +270,14 @@ impl Started<'_> {
                 None => sleep((self.begun.elapsed() / 16).min(POLL)).await,
             }
         }
+    }
+
+    fn take_outcomes(&self, status: ExitStatus) -> io::Result<Outcomes> {
+        if !CommandKind::is(&self.name, CommandKind::CHECKS) {
+            return Outcomes::of_driver(&self.outcomes, status.code().is_some());
+        }
+        let _only_if_drivers_have_reported = fs::remove_file(self.output.with_extension(OUTCOMES));
+        Ok(Outcomes::default())
     }
 
     /// Returns a sentence if the command has violated an assertion after the last checks.

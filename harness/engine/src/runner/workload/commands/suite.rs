@@ -5,6 +5,7 @@ use super::{
     ending::Finished,
     errors::{self, Error, Judgement},
     junit::{self, Results, TestCase},
+    outcomes::{self, Outcomes},
     process::{CommandOutput, Started},
     script::Endings,
     usual::UsualTests,
@@ -22,10 +23,13 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     process::ExitStatus,
 };
+use whitewater_protocols::Status;
 
 /// The number of tests that a remark names, and of lines that are kept of the text of a failure.
 const NAMES_MAX: usize = 3;
 const LINES_MAX: usize = 40;
+
+const NO_SUCCESS: &str = "none of its calls succeeded";
 
 /// The exit codes with which test runners report failed tests: most have 1, pytest and PHPUnit also 2, CTest 8, and those of Rust
 /// 100 and 101. Mocha has their number.
@@ -113,6 +117,25 @@ struct Findings {
 }
 
 impl Started<'_> {
+    /// A driver whose calls have all failed is no success, although it has handled their errors.
+    pub(super) fn judge_outcomes(&self, finished: &mut Finished, outcomes: &Outcomes, last_words: &mut Vec<String>) {
+        let suites = &mut lock(&self.runner.state).suites;
+        if let Some(line) = &outcomes.unreadable {
+            let sentence = format!(
+                "{} wrote `{line}` to ${}; a line there is `success`, `refusal` or `unknown`, and then a name",
+                self.name,
+                outcomes::VARIABLE
+            );
+            suites.undecided.entry(self.name.clone()).or_insert(sentence);
+        }
+        if finished.completion.outcome == Outcome::Ok && outcomes.lack_success() && runs_under_faults(&self.name) {
+            finished.failure = Some((NO_SUCCESS.to_owned(), EndFacts::new(Manner::Exit, [])));
+            finished.excuse(Rule::Expected);
+            suites.commands.entry(self.name.clone()).or_default();
+            *last_words = vec![NO_SUCCESS.to_owned()];
+        }
+    }
+
     /// Revises the result of a command by its tests and its errors.
     pub(super) fn judge_tests(&self, finished: &mut Finished, status: ExitStatus, output: &CommandOutput) {
         let results = junit::read(&self.junit);
@@ -260,6 +283,13 @@ impl Started<'_> {
 
     pub(super) fn is_listed(&self, line: &str) -> bool {
         self.runner.cluster.system().spec().expected_errors.iter().any(|pattern| pattern.occurs_in(line))
+            || self.told_errors().iter().any(|error| error.is_named_in(line))
+    }
+
+    /// Returns the errors that a fault may have told this driver, or the service that it uses.
+    fn told_errors(&self) -> Vec<Status> {
+        let is_driver = CommandKind::is(&self.name, CommandKind::DRIVERS);
+        if is_driver { self.runner.cluster.activity.told_errors.since(self.begun) } else { Vec::new() }
     }
 
     /// After a fault, an expected error is no sign of wrong data. The measure of recovery judges whether it comes too late.
@@ -267,7 +297,7 @@ impl Started<'_> {
         let is_exposed =
             runs_under_faults(&self.name) && (self.runner.has_had_faults() || self.runner.follows_checks());
         (is_exposed || self.runner.may_check_too_early(&self.name))
-            && !self.runner.cluster.system().spec().expected_errors.is_empty()
+            && !(self.runner.cluster.system().spec().expected_errors.is_empty() && self.told_errors().is_empty())
     }
 }
 

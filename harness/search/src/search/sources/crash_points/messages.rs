@@ -57,6 +57,9 @@ impl Source for Messages {
 
     fn observe(&mut self, ended: &Ended<'_>, state: &mut State, corpus: &mut Corpus) {
         let Ended { space, recording, trial: Trial { test, .. }, .. } = ended;
+        if !test.deterministic {
+            return;
+        }
         let table = &mut state.coverage.messages;
         for tried in ended.own_number().and_then(|number| self.running.remove(&number)).unwrap_or_default() {
             if let Some(fault) = ended.fault(tried.random).filter(|fault| fault.evidence.effect == Effect::Installed)

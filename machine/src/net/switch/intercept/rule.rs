@@ -1,0 +1,307 @@
+//! The rules by which requests get other answers. A nemesis adds and removes them, and the switch applies them.
+
+use super::watch::Found;
+use crate::{lock, machine::monotonic_ns, net::table::Detour};
+use simulator::message::{Content, Message, Sample, Sent};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    net::IpAddr,
+    sync::{Arc, Mutex},
+};
+use tokio::sync::watch;
+use whitewater_protocols::{Answer, End, Exchange, Plan, Request, RequestKind, RestOfPage, Unreadable};
+
+/// The number of other kinds of requests that a rule keeps for its evidence.
+const OTHERS_MAX: usize = 3;
+
+/// A client and a server.
+type Route = [IpAddr; 2];
+
+pub struct AnswerRule {
+    pub routes: Vec<Route>,
+    /// `None` for each request that the answer fits.
+    pub pattern: Option<RequestKind>,
+    /// So many such requests pass before the first one is hit.
+    pub passing: u64,
+    pub answer: Answer,
+    pub reach: Reach,
+}
+
+/// The requests that a rule hits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Reach {
+    One,
+    /// Also the later ones with the same name and the same path.
+    Retries,
+    All,
+}
+
+/// All that a request has in common with its retries. Its query may have a new signature.
+#[derive(Clone, PartialEq)]
+struct Identity {
+    client: IpAddr,
+    kind: RequestKind,
+    path: String,
+}
+
+impl Identity {
+    fn of([client, _]: Route, request: &Request) -> Identity {
+        Identity { client, kind: RequestKind::of(request), path: request.path().to_owned() }
+    }
+}
+
+#[derive(Clone, Default)]
+pub struct Progress {
+    pub first: Option<Hit>,
+    pub hits: u64,
+    /// Some kinds of requests that the rule does not mean.
+    pub others: BTreeSet<RequestKind>,
+    pub unreadable: BTreeSet<Unreadable>,
+}
+
+#[derive(Clone)]
+pub struct Hit {
+    pub route: Route,
+    pub kind: RequestKind,
+    /// The status of the answer that the server has given, if it got the request.
+    pub status: Option<u16>,
+    /// When the request came, on the monotonic clock.
+    pub time_ns: u64,
+}
+
+#[derive(Default)]
+pub(in crate::net::switch) struct Rules(Mutex<State>);
+
+#[derive(Default)]
+struct State {
+    active: BTreeMap<u64, Active>,
+    /// A client may ask for these at any time, and more than once, so they stay until the end of the run.
+    pages: Vec<Page>,
+    /// The last number that a rule or an exchange was given.
+    serial: u64,
+    /// Of the requests that came while a rule was in force on their route.
+    sample: Sample,
+    counts: BTreeMap<Message, u64>,
+}
+
+struct Active {
+    rule: AnswerRule,
+    /// The first request that was hit, or that waits for the server's answer.
+    taken: Option<Identity>,
+    /// The requests that other rules have hit while this one waited. It lets the next try of each pass, because a bug in the
+    /// handling of one fault often shows only if the retry gets the real answer.
+    of_others: Vec<Identity>,
+    progress: watch::Sender<Progress>,
+    detour: Arc<Detour>,
+}
+
+struct Page {
+    route: Route,
+    rest: RestOfPage,
+    detour: Arc<Detour>,
+}
+
+impl Active {
+    fn means(&self, request: &Request, identity: &Identity) -> bool {
+        let is_open = match (self.rule.reach, &self.taken) {
+            (_, None) | (Reach::All, _) => true,
+            (Reach::Retries, Some(first)) => first == identity,
+            (Reach::One, Some(_)) => false,
+        };
+        is_open
+            && self.rule.answer.fits(&identity.kind)
+            && self.rule.pattern.as_ref().is_none_or(|it| it.covers(request))
+    }
+
+    /// Counts a request that the rule means, and returns whether it is hit.
+    fn is_due(&mut self, identity: &Identity) -> bool {
+        if self.taken.is_some() {
+            true
+        } else if self.of_others.extract_if(.., |other| other == identity).count() > 0 {
+            false
+        } else if self.rule.passing > 0 {
+            self.rule.passing -= 1;
+            false
+        } else {
+            true
+        }
+    }
+}
+
+impl Rules {
+    pub fn add(self: &Arc<Rules>, rule: AnswerRule, detour: Detour) -> Interception {
+        let (sender, progress) = watch::channel(Progress::default());
+        let mut state = lock(&self.0);
+        state.serial += 1;
+        let id = state.serial;
+        state.active.insert(
+            id,
+            Active { rule, taken: None, of_others: Vec::new(), progress: sender, detour: Arc::new(detour) },
+        );
+        Interception { rules: Arc::clone(self), id, progress }
+    }
+
+    pub fn sample(&self) -> Sample {
+        lock(&self.0).sample.clone()
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        let state = lock(&self.0);
+        state.active.is_empty() && state.pages.is_empty()
+    }
+
+    pub(super) fn has_route(&self, route: Route) -> bool {
+        let state = lock(&self.0);
+        state.active.values().any(|it| it.rule.routes.contains(&route))
+            || state.pages.iter().any(|it| it.route == route)
+    }
+
+    pub(super) fn note_unreadable(&self, route: Route, reason: Unreadable) {
+        let mut state = lock(&self.0);
+        state.sample.unreadable.insert((route, reason));
+        for active in state.active.values().filter(|active| active.rule.routes.contains(&route)) {
+            active.progress.send_if_modified(|progress| progress.unreadable.insert(reason));
+        }
+    }
+
+    pub(super) fn wants(&self, route: Route, request: &Request) -> bool {
+        let (mut state, identity) = (lock(&self.0), Identity::of(route, request));
+        state.add_to_sample(route, identity.kind.clone());
+        let mut is_wanted = state.pages.iter().any(|page| page.rest.is_asked_by(request));
+        for active in state.active.values().filter(|active| active.rule.routes.contains(&route)) {
+            if active.means(request, &identity) {
+                is_wanted = true;
+            } else if active.progress.borrow().others.len() < OTHERS_MAX {
+                active.progress.send_if_modified(|progress| progress.others.insert(identity.kind.clone()));
+            }
+        }
+        is_wanted
+    }
+
+    /// Counts a request that the server has not got. A rule that has begun goes first, and then the oldest one.
+    pub(super) fn claim(self: &Arc<Rules>, route: Route, Found { request, passed }: &Found) -> Option<(Plan, Claim)> {
+        let (state, identity) = (&mut *lock(&self.0), Identity::of(route, request));
+        let hit = Hit { route, kind: identity.kind.clone(), status: None, time_ns: monotonic_ns() };
+        let claim =
+            |rule, detour| Claim { rules: Arc::clone(self), rule, hit: hit.clone(), detour: Arc::clone(detour) };
+        // The server gets another head for the rest of a page, so it must not have a part of this one.
+        if let Some(page) = state.pages.iter().find(|page| *passed == 0 && page.rest.is_asked_by(request)) {
+            return Some((Plan::RestOfPage(page.rest.clone()), claim(None, &page.detour)));
+        }
+        let mut due = Vec::new();
+        for (id, active) in state.active.iter_mut().filter(|(_, active)| active.rule.routes.contains(&route)) {
+            let is_possible = active.rule.answer != Answer::ShortPage || *passed == 0;
+            if is_possible && active.means(request, &identity) && active.is_due(&identity) {
+                due.push((active.taken.is_none(), *id));
+            }
+        }
+        let (_, id) = due.into_iter().min()?;
+        let active = state.active.get_mut(&id).expect("it was just found");
+        active.taken.get_or_insert_with(|| identity.clone());
+        let answer = active.rule.answer;
+        let claim = claim(answer.reaches_server().then_some((id, identity.clone())), &active.detour);
+        if !answer.reaches_server() {
+            state.note_hit(id, hit, &identity);
+        }
+        state.serial += 1;
+        Some((Plan::Fault(answer, state.serial), claim))
+    }
+}
+
+impl State {
+    fn add_to_sample(&mut self, [from, to]: Route, kind: RequestKind) {
+        if self.sample.is_full {
+            return;
+        }
+        let message = Message { from, to, is_answer: false, content: Content::Request(kind), stack: 0 };
+        let number = *self.counts.entry(message.clone()).and_modify(|count| *count += 1).or_insert(1);
+        self.sample.add(Sent { message, time: monotonic_ns(), number });
+    }
+
+    fn note_hit(&mut self, id: u64, hit: Hit, identity: &Identity) {
+        for (other, active) in &mut self.active {
+            if *other == id {
+                active.progress.send_modify(|progress| progress.add(hit.clone()));
+            } else if active.taken.is_none() && !active.of_others.contains(identity) {
+                active.of_others.push(identity.clone());
+            }
+        }
+    }
+}
+
+impl Progress {
+    fn add(&mut self, hit: Hit) {
+        self.hits += 1;
+        self.first.get_or_insert(hit);
+    }
+}
+
+/// The right to change the answer to one request. The links pass the switch for as long as it exists.
+pub(super) struct Claim {
+    rules: Arc<Rules>,
+    /// The rule and the request, until it is known whether the rule has an effect.
+    rule: Option<(u64, Identity)>,
+    hit: Hit,
+    detour: Arc<Detour>,
+}
+
+impl Claim {
+    /// Lets an exchange go on, and reports its effect. No answer is changed after its rule was removed.
+    pub fn follow(&mut self, exchange: &mut Exchange, step: impl FnOnce(&mut Exchange)) {
+        let Some((id, identity)) = &self.rule else { return step(exchange) };
+        let mut state = lock(&self.rules.0);
+        let Some(active) = state.active.get_mut(id) else {
+            exchange.give_up();
+            self.rule = None;
+            return step(exchange);
+        };
+        step(exchange);
+        match exchange.end {
+            None => return,
+            Some(End::Unchanged) if active.progress.borrow().hits == 0 => active.taken = None,
+            Some(End::Unchanged) => {}
+            Some(End::Close | End::Reset) => {
+                let page = |rest| Page { route: self.hit.route, rest, detour: Arc::clone(&self.detour) };
+                state.pages.extend(exchange.rest_of_page.take().map(page));
+                state.note_hit(*id, Hit { status: exchange.status, ..self.hit.clone() }, identity);
+            }
+        }
+        self.rule = None;
+    }
+}
+
+/// A rule in force. Dropping it removes the rule.
+pub struct Interception {
+    rules: Arc<Rules>,
+    id: u64,
+    progress: watch::Receiver<Progress>,
+}
+
+impl Interception {
+    pub async fn await_hit(&mut self) {
+        let _exists_until_dropped = self.progress.wait_for(|progress| progress.hits > 0).await;
+    }
+
+    /// Returns the first hit. Without one, it removes the rule in the same step, so that no hit can go unrecorded.
+    pub fn first_or_end(&self) -> Result<Hit, Box<Progress>> {
+        let mut state = lock(&self.rules.0);
+        let progress = self.progress.borrow().clone();
+        progress.first.clone().ok_or_else(|| {
+            state.active.remove(&self.id);
+            Box::new(progress)
+        })
+    }
+
+    /// Removes the rule, and returns all that it has done.
+    pub fn end(self) -> Progress {
+        let progress = self.progress.clone();
+        drop(self);
+        progress.borrow().clone()
+    }
+}
+
+impl Drop for Interception {
+    fn drop(&mut self) {
+        lock(&self.rules.0).active.remove(&self.id);
+    }
+}

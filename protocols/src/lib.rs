@@ -1,0 +1,22 @@
+//! The protocols in which a fault can answer a request. All code here is a function of the bytes that it gets, so the
+//! simulator and the switch of real runs share it.
+//!
+//! | module | job |
+//! | --- | --- |
+//! | `http` | finds the heads and the ends of HTTP/1.1 messages (RFC 9112) |
+//! | `s3` | the calls of S3, and the XML of its answers |
+//! | `kind` | gives requests names without their IDs |
+//! | `answer` | the faults, and the requests that they fit |
+//! | `exchange` | carries one request and its answer through a fault |
+
+mod answer;
+mod exchange;
+mod http;
+mod kind;
+mod s3;
+
+pub use answer::{Answer, Status};
+pub use exchange::{End, Exchange, Plan};
+pub use http::{Request, Requests, Unreadable, is_interim};
+pub use kind::{Access, RequestKind};
+pub use s3::RestOfPage;
