@@ -4,6 +4,14 @@ use crate::{Access, Request, RequestKind, s3};
 
 /// Each error has this text, so that a reader of a log does not look for its cause in the server.
 const MESSAGE: &str = "injected by Whitewater";
+/// The first field of each response that a fault has written.
+const SERVER: &str = "\r\nServer: Whitewater\r\n";
+
+/// Returns whether these bytes begin with a response that a fault has written.
+pub fn is_injected(bytes: &[u8]) -> bool {
+    let rest = memchr::memchr(b'\r', bytes).map(|end| &bytes[end..]);
+    bytes.starts_with(b"HTTP/1.1 ") && rest.is_some_and(|rest| rest.starts_with(SERVER.as_bytes()))
+}
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Answer {
@@ -65,7 +73,7 @@ impl Status {
     /// Returns a whole response that ends its connection.
     fn response(self, content_type: &str, body: &str, request: &Request) -> Vec<u8> {
         let Status { code, reason, .. } = self;
-        let mut text = format!("HTTP/1.1 {code} {reason}\r\nContent-Type: {content_type}\r\nConnection: close\r\n");
+        let mut text = format!("HTTP/1.1 {code} {reason}{SERVER}Content-Type: {content_type}\r\nConnection: close\r\n");
         if self.has_retry_after {
             text += "Retry-After: 1\r\n";
         }

@@ -15,7 +15,7 @@ mod http;
 mod kind;
 mod s3;
 
-pub use answer::{Answer, Status};
+pub use answer::{Answer, Status, is_injected};
 pub use exchange::{End, Exchange, Plan};
 pub use http::{Request, Requests, Unreadable, is_interim};
 pub use kind::{Access, RequestKind};

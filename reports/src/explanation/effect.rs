@@ -148,5 +148,8 @@ pub fn on_nodes(fault: &Fault, nodes: &str) -> String {
         Some(Words::Shown(words)) => words,
         _ => return format!("hit {nodes}"),
     };
-    words.replace("{nodes}", &processes).replace("{name}", parameter("name").unwrap_or("an action"))
+    let with_parameters = fault.parameters.keys().fold(words.replace("{nodes}", &processes), |words, name| {
+        words.replace(&format!("{{{name}}}"), parameter(name).unwrap_or_default())
+    });
+    with_parameters.replace("{name}", "an action")
 }

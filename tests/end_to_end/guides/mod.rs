@@ -102,6 +102,7 @@ fn the_ledger_on_s3_fails_is_repaired_and_passes() {
     let mut reader = Reader::of("s3");
     reader.install("ledger/env", &["minio-server", "boto3"]);
     reader.run(FIXED_SEARCH, &[1], &["has the outcome refusal, but its count is 1"]);
+    reader.run("", &[0], &["What happened to `entry-", "FAULT"]);
     reader.run("", &[0], &["the same faults now pass"]);
     reader.finish();
 }

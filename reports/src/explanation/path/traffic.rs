@@ -12,6 +12,7 @@ use std::{
 use whitewater_engine::nemesis::sent_at;
 use whitewater_explain::timeline::{Action, Event, Flow, FlowId, Parties, Party, readable};
 use whitewater_model::history::Fault;
+use whitewater_protocols::is_injected;
 
 pub(super) const MESSAGES_MAX: usize = 100_000;
 const REQUEST_LETTERS: usize = 84;
@@ -35,6 +36,8 @@ pub(super) struct Message {
     read_at: Option<u64>,
     /// Whether its receiver has closed the connection.
     is_refused: bool,
+    /// The time at which its sender got a reply from a fault, and the first line of that.
+    injected: Option<(u64, String)>,
 }
 
 #[derive(Default)]
@@ -47,6 +50,12 @@ struct Stream {
     /// The number of the last message, if that is a header of HTTP whose body may follow.
     header: Option<usize>,
     is_refused: bool,
+    /// The number of the last message.
+    last: Option<usize>,
+    /// Whether the sender has passed on a reply that a fault gave to it, as a proxy does.
+    passes_on_injected: bool,
+    /// Whether the receiver reads the bytes of a fault in place of these.
+    is_replaced: bool,
 }
 
 /// The last [`MESSAGES_MAX`] messages.
@@ -71,7 +80,10 @@ impl Traffic {
                 self.add(event, parties.of(event.process), *flow, bytes)
             }
             Action::Receive(flow, bytes) => {
-                let Some(stream) = self.streams.get_mut(&flow.id) else { return };
+                if is_injected(bytes) {
+                    self.replace_reply(flow.id, event.time, bytes);
+                }
+                let Some(stream) = self.streams.get_mut(&flow.id).filter(|stream| !stream.is_replaced) else { return };
                 stream.read += bytes.len() as u64;
                 let count = stream.unread.partition_point(|(offset, _)| *offset < stream.read);
                 for (_, number) in Vec::from_iter(stream.unread.drain(..count)) {
@@ -86,6 +98,16 @@ impl Traffic {
                 }
             }
             _ => {}
+        }
+    }
+
+    fn replace_reply(&mut self, flow: FlowId, time: u64, bytes: &[u8]) {
+        let Some(request) = self.streams.get(&flow.reversed()).and_then(|stream| stream.last) else { return };
+        let stream = self.streams.entry(flow).or_default();
+        if !stream.passes_on_injected {
+            stream.is_replaced = true;
+            let line = bytes.split_inclusive(|byte| *byte == b'\n').next().unwrap_or_default();
+            self.change(request, |message| message.injected = Some((time, readable(line))));
         }
     }
 
@@ -112,6 +134,8 @@ impl Traffic {
         stream.header =
             (header.is_none() && bytes.ends_with(b"\r\n\r\n") && bytes[0].is_ascii_uppercase()).then_some(number);
         stream.process = process;
+        stream.last = Some(number);
+        stream.passes_on_injected |= is_injected(bytes);
         stream.unread.pop_back_if(|(_, unread)| *unread == number);
         stream.unread.extend(flow.id.is_stream().then_some((stream.sent, number)));
         stream.sent += bytes.len() as u64;
@@ -135,6 +159,7 @@ impl Traffic {
             hash,
             read_at: None,
             is_refused,
+            injected: None,
         });
         if self.messages.len() > MESSAGES_MAX {
             self.messages.pop_front();
@@ -231,7 +256,7 @@ impl Call<'_> {
         self.ends(scene).iter().any(|party| scene.parties.name(*party) == node)
     }
 
-    /// Returns one step, or two if the reply was late or lost.
+    /// Returns one step, or more if the reply was late, lost or replaced.
     pub fn steps(&self, scene: &Scene, clue: Option<&Clue>, is_repeat: bool) -> Vec<PathStep> {
         let step = |message: &Message, reply: Option<&Message>, is_repeat| {
             let [from, to] = message.ends(scene).map(|party| scene.label_at(party, message.time));
@@ -245,10 +270,15 @@ impl Call<'_> {
                 read - self.request.time > 10 * PROMPT || faults.any(|start| (self.request.time..read).contains(&start))
             })
         };
-        match self.reply {
+        let mut steps = match self.reply {
             Some(reply) if is_apart(reply) => vec![step(self.request, None, is_repeat), step(reply, None, false)],
             reply => vec![step(self.request, reply, is_repeat)],
+        };
+        if let Some((time, line)) = &self.request.injected {
+            let who = scene.label_at(self.request.sender, *time);
+            steps.push(Fact::Reported { who, text: format!("got `{line}` from the fault instead") }.at(*time));
         }
+        steps
     }
 }
 

@@ -11,7 +11,7 @@ use crate::{
     search::{
         Settings, Space, State, Tally, Trial,
         corpus::Corpus,
-        draw::{Chance, Draw, PARTS_MIN, Place, Rng, Timeline, between},
+        draw::{Chance, Draw, Place, Rng, Timeline, between},
         state::Gap,
     },
     system::tests_clients,
@@ -34,6 +34,9 @@ const BACKOFF: Duration = Duration::from_millis(300);
 const PERIOD_MIN: Duration = Duration::from_millis(20);
 /// An error that hits retries lasts between these times. Most libraries give up within them.
 const RETRIES: [Duration; 2] = [Duration::from_secs(2), Duration::from_secs(8)];
+
+/// A trial is cut to this part of the rest of the budget. The other part is for its start and its checks.
+const LAST_TRIAL_SHARE: f64 = 0.6;
 
 /// The status, and whether all retries get it.
 type Error = (&'static str, bool);
@@ -167,7 +170,8 @@ impl Source for Answers {
         }
         let Settings { workload, .. } = draw.settings(None);
         let trial = space.trial(Settings { workload, ..space.plain_settings(draw.seed) })?;
-        let affordable = draw.costs.length_for(&trial.test, draw.left / PARTS_MIN / 2);
+        // Clients spend much of such a trial in their backoffs, so it costs less than the estimate for its length.
+        let [affordable, possible] = [draw.left / 2, draw.left].map(|time| draw.costs.length_for(&trial.test, time));
         let mut timeline = draw.timeline(trial);
         timeline.routine.clear();
         let due = self.due(&choices, draw.state, &mut draw.rng);
@@ -182,7 +186,7 @@ impl Source for Answers {
             return Ok(None);
         }
         self.running.insert(draw.number, planned);
-        Ok(Some(timeline.finish(end)))
+        Ok(Some(timeline.finish(end.min(possible.mul_f64(LAST_TRIAL_SHARE)).max(RETRIES[0]))))
     }
 
     fn observe(&mut self, ended: &Ended<'_>, state: &mut State, _: &mut Corpus) {
