@@ -6,7 +6,8 @@ from helper_s3 import ENDPOINT, run
 
 
 def s5cmd(*words: str) -> bytes:
-    return run("s5cmd", "--endpoint-url", ENDPOINT, *words)
+    output: bytes = run("s5cmd", "--endpoint-url", ENDPOINT, *words)
+    return output
 
 
 def write(key: str, data: bytes) -> None:
