@@ -83,6 +83,24 @@ impl Exchange {
         exchange
     }
 
+    /// Notes that the server already has so many bytes of the head.
+    pub fn note_passed(&mut self, count: usize) {
+        self.to_server.drain(..count.min(self.to_server.len()));
+        // It can then get no other head on this connection.
+        if count > 0 {
+            self.continue_first_page();
+        }
+    }
+
+    /// If the request asks for the rest of a page, answers it without the server.
+    fn continue_first_page(&mut self) {
+        if let Plan::RestOfPage(rest) = &self.plan {
+            let page = rest.answer(&self.request, None);
+            self.to_server.clear();
+            self.close_with(&success_with(&page, &self.request));
+        }
+    }
+
     /// Returns the fault that answers in place of the server, if there is one.
     fn refusal(&self) -> Option<Answer> {
         match self.plan {
@@ -138,11 +156,16 @@ impl Exchange {
 
     /// Lets all bytes pass, unless the request has already been kept from the server.
     pub fn give_up(&mut self) {
-        if self.end.is_none() && self.refusal().is_none() {
-            self.to_server.append(&mut self.held_from_server);
-            self.to_client.append(&mut self.held_from_client);
-            self.end = Some(End::Unchanged);
+        if self.end.is_some() || self.is_refusal() {
+            return;
         }
+        // The server has answered another request than the client's, for example with a signature that has expired.
+        if matches!(self.plan, Plan::RestOfPage(_)) && self.status.is_some() {
+            return self.continue_first_page();
+        }
+        self.to_server.append(&mut self.held_from_server);
+        self.to_client.append(&mut self.held_from_client);
+        self.end = Some(End::Unchanged);
     }
 
     fn close_with(&mut self, bytes: &[u8]) {
@@ -221,7 +244,7 @@ impl Exchange {
             }
             _ if !is_page => None,
             _ if !has_ended => return Ok(()),
-            Plan::RestOfPage(ref rest) => s3::rest_of_page(&content, rest),
+            Plan::RestOfPage(ref rest) => Some(rest.answer(&self.request, Some(&content))),
             Plan::Fault(_, number) => s3::short_page(&content, &self.request, number).map(|(page, rest)| {
                 self.rest_of_page = Some(rest);
                 page
@@ -307,6 +330,23 @@ mod tests {
         let (_, client, _) = carry(Answer::FailedKeys, [&of_s3("POST /b?delete", batch.len()), batch, ""], 7);
         assert!(client.starts_with("HTTP/1.1 200") && client.contains("<Error><Key>a&amp;b</Key><Code>"), "{client}");
         assert_eq!(client.matches("InternalError").count(), 2);
+    }
+
+    #[test]
+    fn the_rest_of_a_page_comes_also_if_the_first_request_cannot_be_repeated() {
+        let request =
+            |query| Request::at_start(of_s3(&format!("GET /b?list-type=2{query}"), 0).as_bytes()).expect("a head");
+        let page = b"<ListBucketResult><Contents><Key>a</Key></Contents></ListBucketResult>";
+        let (_, rest) = s3::short_page(page, &request(""), 1).expect("a page");
+        let begin = || Exchange::new(request("&continuation-token=whitewater1x"), Plan::RestOfPage(rest.clone()));
+        let (mut refused, mut divided) = (begin(), begin());
+        refused.add_from_server(b"HTTP/1.1 403 Forbidden\r\nContent-Length: 0\r\n\r\n");
+        divided.note_passed(9);
+        for exchange in [refused, divided] {
+            let client = String::from_utf8_lossy(&exchange.to_client);
+            assert!(client.starts_with("HTTP/1.1 200") && client.contains("<Key>a</Key>"), "{client}");
+            assert_eq!((exchange.to_server.len(), exchange.end), (0, Some(End::Close)));
+        }
     }
 
     proptest! {

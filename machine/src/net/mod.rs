@@ -35,7 +35,7 @@ pub use message_wire::MessageWire;
 pub use rule::{Distribution, Rule, RuleId};
 pub use seen::{Passage, SeenMessage};
 #[doc(hidden)]
-pub use switch::intercept::{AnswerRule, Hit, Interception, Progress, Reach, Spared};
+pub use switch::intercept::{AnswerRule, Hit, Interception, KnownScript, Progress, Purpose, Reach, Recipients};
 pub use switch::{Subnet, Switch};
 pub use table::LinkTable;
 pub(crate) use table::SetDirect;

@@ -16,7 +16,7 @@ mod states;
 
 pub use crate::history::ProcessState;
 pub use error::WorldError;
-pub use kernel::{keep_as_log, open_output, spare};
+pub use kernel::{keep_as_log, note_script, open_output};
 #[doc(hidden)]
 pub use listeners::service_ports;
 #[doc(hidden)]

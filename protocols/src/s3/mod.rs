@@ -4,7 +4,7 @@ mod page;
 mod xml;
 
 pub use page::RestOfPage;
-pub(crate) use page::{rest_of_page, short_page};
+pub(crate) use page::short_page;
 
 use crate::{Answer, Request};
 use xml::Element;

@@ -56,6 +56,26 @@ fn a_driver_may_pass_on_the_error_that_it_was_told_and_no_other() {
 
 #[test]
 #[ignore = "needs a sandbox, Python and curl"]
+fn an_error_that_one_driver_was_told_excuses_no_other_one() {
+    let other = "sleep 2; echo HTTP Error 500; exit 1";
+    let scripts = [("parallel_driver_a", "curl -X POST http://n1:8080/order"), ("parallel_driver_b", other)];
+    let system = with_scripts(&scripts).faults(&[&at("POST /*", &LASTING_500.replace("all", "one"))]);
+    let said = system.simulate("--schedule faults.toml --time-limit 1s --concurrency 8 --rate 30", 1);
+    assert_has(&said, &["parallel_driver_b"]);
+}
+
+#[test]
+#[ignore = "needs a sandbox, Python and curl"]
+fn a_request_that_came_in_time_is_hit_although_its_answer_is_late() {
+    let fault = "nemesis = 'answer', kind = 'reset-after', start = 0, duration = '1s'";
+    let driver = "curl http://n1:8080/slow; [ $? = 56 ]";
+    with_scripts(&[("singleton_driver_a", driver)])
+        .faults(&[fault])
+        .simulate("--schedule faults.toml --time-limit 5s", 0);
+}
+
+#[test]
+#[ignore = "needs a sandbox, Python and curl"]
 fn a_check_gets_the_real_answer_while_a_driver_gets_errors() {
     let request = "curl http://n1:8080/count";
     let system = with_scripts(&[("parallel_driver_a", request), ("anytime_a", request)]);

@@ -1,5 +1,6 @@
 """Counts the POST requests for each path, and lists the paths as S3 lists its keys."""
 import collections
+import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 counts = collections.Counter()
@@ -21,6 +22,9 @@ class Handler(BaseHTTPRequestHandler):
             self.answer(f"<ListBucketResult><IsTruncated>false</IsTruncated>{keys}</ListBucketResult>".encode())
         elif self.path == "/large":
             self.answer(bytes(range(256)) * 20000)
+        elif self.path == "/slow":
+            time.sleep(3)
+            self.answer(b"")
         elif self.path == "/empty":
             self.answer(b"")
         elif self.path == "/most":

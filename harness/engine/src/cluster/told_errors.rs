@@ -1,28 +1,31 @@
 //! The errors with which faults have answered requests. A driver that passes one on has done nothing wrong.
 
-use crate::lock;
+use crate::{lock, net::Recipients};
 use std::{collections::BTreeMap, sync::Mutex, time::Instant};
 use whitewater_protocols::Status;
 
-/// Each with the end of its fault, by the number of that fault.
+/// By the number of the fault.
 #[derive(Default)]
-pub(crate) struct ToldErrors(Mutex<BTreeMap<u64, (Status, Option<Instant>)>>);
+pub(crate) struct ToldErrors(Mutex<BTreeMap<u64, Told>>);
+
+struct Told {
+    status: Status,
+    recipients: Recipients,
+    end: Option<Instant>,
+}
 
 impl ToldErrors {
-    pub fn begin(&self, fault: u64, error: Option<Status>) {
-        lock(&self.0).extend(error.map(|status| (fault, (status, None))));
+    pub fn begin(&self, fault: u64, status: Status, recipients: Recipients) {
+        lock(&self.0).insert(fault, Told { status, recipients, end: None });
     }
 
     pub fn end(&self, fault: u64, now: Instant) {
-        lock(&self.0).entry(fault).and_modify(|(_, end)| *end = Some(now));
+        lock(&self.0).entry(fault).and_modify(|told| told.end = Some(now));
     }
 
-    /// Returns those that a program may have got which began at this time.
-    pub fn since(&self, begun: Instant) -> Vec<Status> {
-        lock(&self.0)
-            .values()
-            .filter(|(_, end)| end.is_none_or(|end| end >= begun))
-            .map(|(status, _)| *status)
-            .collect()
+    /// Returns those that a driver may have got, which has this first process and began at this time.
+    pub fn of_driver(&self, pid: u32, begun: Instant) -> Vec<Status> {
+        let may_have_got = |told: &&Told| told.end.is_none_or(|end| end >= begun) && told.recipients.may_include(pid);
+        lock(&self.0).values().filter(may_have_got).map(|told| told.status).collect()
     }
 }

@@ -18,7 +18,7 @@ use std::{
     time::Duration,
 };
 use tokio::time::timeout;
-use whitewater_engine::world::spare;
+use whitewater_engine::{net::Purpose, world::note_script};
 
 /// The number of lines of a command's output that an error quotes, and the characters of each.
 const LINES_QUOTED: usize = 10;
@@ -105,7 +105,7 @@ impl Errand {
         let run = async {
             let child = command.kill_on_drop(true).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
             // It checks or manages the system, and is none of its users.
-            let _spared = child.id().map(spare);
+            let _spared = child.id().map(|pid| note_script(pid, Purpose::Check));
             child.wait_with_output().await
         };
         let output = timeout(limit, run).await;

@@ -12,7 +12,7 @@ use super::{
 use crate::{
     clock::NodeClock,
     disk::{FileSystem, NodeDisk},
-    net::{Network, Spared, Subnet, Switch},
+    net::{KnownScript, Network, Purpose, Subnet, Switch},
     output::Output,
     own_failure::FirstError,
     users::User,
@@ -119,10 +119,10 @@ pub fn open_output(path: &Path, error: &Arc<FirstError>) -> io::Result<Output> {
     kernel().open_output(path, error)
 }
 
-/// Keeps the faults that answer requests from a process and its descendants.
+/// Lets the faults that answer requests recognise those of a process and its descendants.
 #[doc(hidden)]
-pub fn spare(pid: u32) -> Spared {
-    Spared::new(pid, |pid| kernel().connections(pid))
+pub fn note_script(pid: u32, purpose: Purpose) -> KnownScript {
+    KnownScript::new(pid, purpose, |pid| kernel().connections(pid))
 }
 
 /// Declares that this process only appends to a file. A simulation adds its bytes to the fingerprint.

@@ -120,7 +120,9 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
         fault.summary += &format!(" {}", planned.parameters.word(STATUS));
     }
     let told_errors = &context.cluster.activity.told_errors;
-    told_errors.begin(fault.id, answer.error());
+    if let Some(status) = answer.error() {
+        told_errors.begin(fault.id, status, interception.recipients());
+    }
     if planned.reach() == Reach::One {
         context.begin(fault, "1 request got this answer");
     } else {
@@ -137,8 +139,9 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     fault.evidence.numbers.insert("requests".to_owned(), hits);
     fault.evidence.numbers.extend(unreadable_numbers(&progress));
     let mut notes = vec![format!("{} got this answer", plural(hits, "request", "requests"))];
-    notes.extend(
-        progress.first.and_then(|hit| hit.status).map(|status| format!("the server had answered with {status}")),
-    );
+    if !progress.statuses.is_empty() {
+        let statuses = Vec::from_iter(progress.statuses.iter().map(u16::to_string));
+        notes.push(format!("the server had answered with {}", statuses.join(" and ")));
+    }
     fault.evidence.note = notes.join("; ");
 }

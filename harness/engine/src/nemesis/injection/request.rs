@@ -7,6 +7,7 @@ use crate::{
     net::{AnswerRule, Interception, Progress},
     points::{Hosts, MessageKind},
     system::{dependencies, tests_clients},
+    words::plural,
 };
 use simulator::message::{Content, Message, Sent};
 use std::{future::pending, net::IpAddr};
@@ -14,7 +15,7 @@ use whitewater_protocols::Answer;
 
 impl NemesisContext<'_> {
     /// Records the request in the fault, and returns the plan with the times from then on. A fault that names its request waits
-    /// for as long as it takes, and any other one for its duration.
+    /// for as long as it takes, and any other one for its duration, and for the answer to a request that came in that time.
     ///
     /// # Errors
     /// Returns the reason why the fault did not begin.
@@ -35,7 +36,14 @@ impl NemesisContext<'_> {
         };
         let rule = AnswerRule { routes, pattern, passing, answer, reach: planned.reach() };
         let mut interception = self.cluster.links().intercept(rule).ok_or("only the sandbox can change answers")?;
-        let limit = async { if awaited.is_some() { pending().await } else { self.await_end(planned, fault).await } };
+        let answers = interception.await_answers();
+        let limit = async {
+            if awaited.is_some() {
+                pending::<()>().await;
+            }
+            self.await_end(planned, fault).await;
+            answers.await;
+        };
         tokio::select! {
             biased;
             () = interception.await_hit() => {}
@@ -83,7 +91,11 @@ pub(in crate::nemesis) fn unreadable_numbers(progress: &Progress) -> impl Iterat
     progress.unreadable.iter().map(|reason| (reason.name().to_owned(), 1))
 }
 
-fn why_missed(Progress { others, .. }: &Progress) -> String {
+fn why_missed(Progress { others, released, .. }: &Progress) -> String {
+    if *released > 0 {
+        let requests = plural(*released, "request", "requests");
+        return format!("{requests} came in time, but got no answer from the server that allows this fault");
+    }
     let mut notes = vec!["no request that fits came in time".to_owned()];
     if !others.is_empty() {
         let names = Vec::from_iter(others.iter().map(|kind| format!("`{kind}`")));

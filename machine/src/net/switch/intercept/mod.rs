@@ -9,16 +9,16 @@
 //! | `rule` | the rules, as a nemesis and the switch share them |
 //! | `watch` | finds the requests in a client's segments, and proves that the server has not got them |
 //! | `relay` | carries a connection that was taken over |
-//! | `spared` | the processes whose requests no rule hits |
+//! | `scripts` | finds the script that has sent a request |
 
 mod relay;
 mod rule;
-mod spared;
+mod scripts;
 mod watch;
 
 pub(super) use rule::Rules;
-pub use rule::{AnswerRule, Hit, Interception, Progress, Reach};
-pub use spared::Spared;
+pub use rule::{AnswerRule, Hit, Interception, Progress, Reach, Recipients};
+pub use scripts::{KnownScript, Purpose};
 
 use relay::Relay;
 use simulator::tcp::{FIN, Packet, RST, SYN};
@@ -103,9 +103,10 @@ impl Interceptor {
             probe.held.push(bytes.to_vec());
             return true;
         }
-        let Some(found) = found.filter(|it| !spared::owns(packet.from) && self.rules.wants(route, &it.request)) else {
-            return false;
-        };
+        let is_check = || scripts::owner(packet.from, Purpose::Check).is_some();
+        let is_wanted =
+            |request: &_| self.rules.has_page_for(request) || !is_check() && self.rules.wants(route, request);
+        let Some(found) = found.filter(|found| is_wanted(&found.request)) else { return false };
         let (probe, question) = Probe::begin(found, packet, bytes, self.now());
         self.probes.insert(ends, probe);
         self.output.push(question.encode());
@@ -115,7 +116,7 @@ impl Interceptor {
     fn end_probe(&mut self, ends: Ends, reply: Reply) {
         let Some(probe) = self.probes.remove(&ends) else { return };
         if let Reply::Waiting(server) = reply
-            && let Some((plan, claim)) = self.rules.claim(ends.map(|end| end.ip()), &probe.found)
+            && let Some((plan, claim)) = self.rules.claim(ends, &probe.found.request)
         {
             let now = self.now();
             self.watches.remove(&ends);

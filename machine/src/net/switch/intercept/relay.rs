@@ -24,7 +24,7 @@ impl Relay {
     pub fn new(ends: Ends, headers: [Header; 2], found: Found, (plan, claim): (Plan, Claim), now: i64) -> Relay {
         let head_bytes = found.request.bytes.len() - found.passed;
         let mut exchange = Exchange::new(found.request, plan);
-        exchange.to_server.drain(..found.passed.min(exchange.to_server.len()));
+        exchange.note_passed(found.passed);
         let [client, server] = headers.map(|header| Connection::take_over(header, now));
         Relay { ends, client, server, exchange, claim, head_bytes, last_advance: now }
     }

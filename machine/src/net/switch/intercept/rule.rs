@@ -1,6 +1,6 @@
 //! The rules by which requests get other answers. A nemesis adds and removes them, and the switch applies them.
 
-use super::watch::Found;
+use super::{Ends, Purpose, scripts};
 use crate::{lock, machine::monotonic_ns, net::table::Detour};
 use simulator::message::{Content, Message, Sample, Sent};
 use std::{
@@ -54,6 +54,14 @@ impl Identity {
 pub struct Progress {
     pub first: Option<Hit>,
     pub hits: u64,
+    /// Those with which the server has answered the requests that were hit.
+    pub statuses: BTreeSet<u16>,
+    /// The requests that the rule has taken, and that wait for the server's answer.
+    waiting: u64,
+    /// The requests that it had to let go, because the server's answer did not come, or did not allow the fault.
+    pub released: u64,
+    /// The first process of each driver that was hit. `None` stands for any other program.
+    drivers: BTreeSet<Option<u32>>,
     /// Some kinds of requests that the rule does not mean.
     pub others: BTreeSet<RequestKind>,
     pub unreadable: BTreeSet<Unreadable>,
@@ -63,8 +71,7 @@ pub struct Progress {
 pub struct Hit {
     pub route: Route,
     pub kind: RequestKind,
-    /// The status of the answer that the server has given, if it got the request.
-    pub status: Option<u16>,
+    driver: Option<u32>,
     /// When the request came, on the monotonic clock.
     pub time_ns: u64,
 }
@@ -111,6 +118,17 @@ impl Active {
         is_open
             && self.rule.answer.fits(&identity.kind)
             && self.rule.pattern.as_ref().is_none_or(|it| it.covers(request))
+    }
+
+    /// Lets a request go that has waited for the server's answer.
+    fn release(&mut self) {
+        self.progress.send_modify(|progress| {
+            progress.waiting -= 1;
+            progress.released += 1;
+        });
+        if self.progress.borrow().hits == 0 {
+            self.taken = None;
+        }
     }
 
     /// Counts a request that the rule means, and returns whether it is hit.
@@ -164,10 +182,15 @@ impl Rules {
         }
     }
 
+    /// The server would reject the token of such a request, whoever sends it.
+    pub(super) fn has_page_for(&self, request: &Request) -> bool {
+        lock(&self.0).pages.iter().any(|page| page.rest.is_asked_by(request))
+    }
+
     pub(super) fn wants(&self, route: Route, request: &Request) -> bool {
         let (mut state, identity) = (lock(&self.0), Identity::of(route, request));
         state.add_to_sample(route, identity.kind.clone());
-        let mut is_wanted = state.pages.iter().any(|page| page.rest.is_asked_by(request));
+        let mut is_wanted = false;
         for active in state.active.values().filter(|active| active.rule.routes.contains(&route)) {
             if active.means(request, &identity) {
                 is_wanted = true;
@@ -179,19 +202,17 @@ impl Rules {
     }
 
     /// Counts a request that the server has not got. A rule that has begun goes first, and then the oldest one.
-    pub(super) fn claim(self: &Arc<Rules>, route: Route, Found { request, passed }: &Found) -> Option<(Plan, Claim)> {
+    pub(super) fn claim(self: &Arc<Rules>, ends: Ends, request: &Request) -> Option<(Plan, Claim)> {
+        let route = ends.map(|end| end.ip());
         let (state, identity) = (&mut *lock(&self.0), Identity::of(route, request));
-        let hit = Hit { route, kind: identity.kind.clone(), status: None, time_ns: monotonic_ns() };
-        let claim =
-            |rule, detour| Claim { rules: Arc::clone(self), rule, hit: hit.clone(), detour: Arc::clone(detour) };
-        // The server gets another head for the rest of a page, so it must not have a part of this one.
-        if let Some(page) = state.pages.iter().find(|page| *passed == 0 && page.rest.is_asked_by(request)) {
-            return Some((Plan::RestOfPage(page.rest.clone()), claim(None, &page.detour)));
+        let mut hit = Hit { route, kind: identity.kind.clone(), driver: None, time_ns: monotonic_ns() };
+        let claim = |rule, hit, detour| Claim { rules: Arc::clone(self), rule, hit, detour: Arc::clone(detour) };
+        if let Some(page) = state.pages.iter().find(|page| page.rest.is_asked_by(request)) {
+            return Some((Plan::RestOfPage(page.rest.clone()), claim(None, hit, &page.detour)));
         }
         let mut due = Vec::new();
         for (id, active) in state.active.iter_mut().filter(|(_, active)| active.rule.routes.contains(&route)) {
-            let is_possible = active.rule.answer != Answer::ShortPage || *passed == 0;
-            if is_possible && active.means(request, &identity) && active.is_due(&identity) {
+            if active.means(request, &identity) && active.is_due(&identity) {
                 due.push((active.taken.is_none(), *id));
             }
         }
@@ -199,8 +220,11 @@ impl Rules {
         let active = state.active.get_mut(&id).expect("it was just found");
         active.taken.get_or_insert_with(|| identity.clone());
         let answer = active.rule.answer;
-        let claim = claim(answer.reaches_server().then_some((id, identity.clone())), &active.detour);
-        if !answer.reaches_server() {
+        hit.driver = scripts::owner(ends[0], Purpose::Driver);
+        let claim = claim(answer.reaches_server().then_some((id, identity.clone())), hit.clone(), &active.detour);
+        if answer.reaches_server() {
+            active.progress.send_modify(|progress| progress.waiting += 1);
+        } else {
             state.note_hit(id, hit, &identity);
         }
         state.serial += 1;
@@ -232,6 +256,7 @@ impl State {
 impl Progress {
     fn add(&mut self, hit: Hit) {
         self.hits += 1;
+        self.drivers.insert(hit.driver);
         self.first.get_or_insert(hit);
     }
 }
@@ -258,15 +283,38 @@ impl Claim {
         step(exchange);
         match exchange.end {
             None => return,
-            Some(End::Unchanged) if active.progress.borrow().hits == 0 => active.taken = None,
-            Some(End::Unchanged) => {}
+            Some(End::Unchanged) => active.release(),
             Some(End::Close | End::Reset) => {
+                active.progress.send_modify(|progress| {
+                    progress.waiting -= 1;
+                    progress.statuses.extend(exchange.status);
+                });
                 let page = |rest| Page { route: self.hit.route, rest, detour: Arc::clone(&self.detour) };
                 state.pages.extend(exchange.rest_of_page.take().map(page));
-                state.note_hit(*id, Hit { status: exchange.status, ..self.hit.clone() }, identity);
+                state.note_hit(*id, self.hit.clone(), identity);
             }
         }
         self.rule = None;
+    }
+}
+
+impl Drop for Claim {
+    fn drop(&mut self) {
+        if let Some((id, _)) = self.rule
+            && let Some(active) = lock(&self.rules.0).active.get_mut(&id)
+        {
+            active.release();
+        }
+    }
+}
+
+/// The programs that a rule has hit so far.
+pub struct Recipients(watch::Receiver<Progress>);
+
+impl Recipients {
+    /// A program that is no driver may have passed its answer on to any of them.
+    pub fn may_include(&self, driver: u32) -> bool {
+        self.0.borrow().drivers.iter().any(|hit| hit.is_none_or(|pid| pid == driver))
     }
 }
 
@@ -280,6 +328,18 @@ pub struct Interception {
 impl Interception {
     pub async fn await_hit(&mut self) {
         let _exists_until_dropped = self.progress.wait_for(|progress| progress.hits > 0).await;
+    }
+
+    /// Waits until no request that the rule has taken waits for the server's answer.
+    pub fn await_answers(&self) -> impl Future<Output = ()> + use<> {
+        let mut progress = self.progress.clone();
+        async move {
+            let _exists_until_dropped = progress.wait_for(|progress| progress.waiting == 0).await;
+        }
+    }
+
+    pub fn recipients(&self) -> Recipients {
+        Recipients(self.progress.clone())
     }
 
     /// Returns the first hit. Without one, it removes the rule in the same step, so that no hit can go unrecorded.

@@ -13,7 +13,7 @@ use crate::{
     launch::{Launch, words_before_script},
     lock,
     mask::plain,
-    net::Spared,
+    net::{KnownScript, Purpose},
     output::Output,
     own_failure::{FirstError, Part},
     runner::recovery::measure::Answer,
@@ -89,8 +89,7 @@ pub(super) struct Started<'a> {
     pub junit: PathBuf,
     /// The file to which a driver writes its outcomes, or from which a check reads them.
     outcomes: PathBuf,
-    /// No fault answers the requests of a check.
-    _spared: Option<Spared>,
+    _known: KnownScript,
     output: PathBuf,
     /// Writes that file.
     log: Output,
@@ -180,7 +179,8 @@ impl CommandRunner<'_> {
             }
             Err(error) => return Err(error),
         };
-        let (group, spared) = (Group(child.id()), is_check.then(|| crate::world::spare(child.id())));
+        let purpose = if is_check { Purpose::Check } else { Purpose::Driver };
+        let (group, known) = (Group(child.id()), crate::world::note_script(child.id(), purpose));
         let is_in_time = self.can_start(place, node) && self.node_state(place, node).main == before.main;
         if !child.stdin.take().is_some_and(|mut gate| is_in_time && gate.write_all(b"\n").is_ok()) {
             assertions.inspect(|file| file.retire());
@@ -196,7 +196,7 @@ impl CommandRunner<'_> {
             launch,
             junit,
             outcomes,
-            _spared: spared,
+            _known: known,
             output,
             log,
             log_error,

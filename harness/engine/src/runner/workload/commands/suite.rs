@@ -289,7 +289,7 @@ impl Started<'_> {
     /// Returns the errors that a fault may have told this driver, or the service that it uses.
     fn told_errors(&self) -> Vec<Status> {
         let is_driver = CommandKind::is(&self.name, CommandKind::DRIVERS);
-        if is_driver { self.runner.cluster.activity.told_errors.since(self.begun) } else { Vec::new() }
+        if is_driver { self.runner.cluster.activity.told_errors.of_driver(self.pid(), self.begun) } else { Vec::new() }
     }
 
     /// After a fault, an expected error is no sign of wrong data. The measure of recovery judges whether it comes too late.
