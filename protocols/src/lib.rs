@@ -1,5 +1,5 @@
 //! The protocols in which a fault can answer a request. All code here is a function of the bytes that it gets, so the
-//! simulator and the switch of real runs share it.
+//! simulator and the switch of real runs share it. It is internal to Whitewater, and may change in any version.
 //!
 //! | module | job |
 //! | --- | --- |
@@ -8,6 +8,8 @@
 //! | `kind` | gives requests names without their IDs |
 //! | `answer` | the faults, and the requests that they fit |
 //! | `exchange` | carries one request and its answer through a fault |
+
+#![doc(hidden)]
 
 mod answer;
 mod exchange;
