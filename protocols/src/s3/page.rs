@@ -13,7 +13,7 @@ use std::sync::Arc;
 const TOKEN: &str = "continuation-token";
 const ENTRIES: [&str; 2] = ["Contents", "CommonPrefixes"];
 
-/// What is needed to answer the request that follows a short page.
+/// The switch keeps this after a short page, and answers the requests for the rest of that page from it.
 #[derive(Clone, Debug)]
 pub struct RestOfPage {
     /// Each of its tokens begins with this. The last key that the client has got follows, in hexadecimal digits.

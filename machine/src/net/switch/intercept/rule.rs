@@ -182,7 +182,7 @@ impl Rules {
         }
     }
 
-    /// The server would reject the token of such a request, whoever sends it.
+    /// Returns whether the request has the token of a short page. The switch answers it also for a check, as the server would refuse it.
     pub(super) fn has_page_for(&self, request: &Request) -> bool {
         lock(&self.0).pages.iter().any(|page| page.rest.is_asked_by(request))
     }
