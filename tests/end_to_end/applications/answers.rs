@@ -56,6 +56,24 @@ fn a_driver_may_pass_on_the_error_that_it_was_told_and_no_other() {
 
 #[test]
 #[ignore = "needs a sandbox, Python and curl"]
+fn a_failed_check_that_quotes_a_told_error_is_undecided_unless_it_is_expected() {
+    let junit =
+        r#"<testsuite><testcase name=\"t\"><failure message=\"AssertionError: lost, $error\"/></testcase></testsuite>"#;
+    for report in [
+        "echo AssertionError: lost, $error".to_owned(),
+        "echo FAIL: lost, $error".to_owned(),
+        format!(r#"echo "{junit}" >"$WHITEWATER_JUNIT""#),
+    ] {
+        let driver = format!("error=$(curl -X POST http://n1:8080/order 2>&1) || {{ {report}; exit 1; }}");
+        let system = with_scripts(&[("serial_driver_a", &driver)]).faults(&[&at("POST /*", LASTING_500)]);
+        assert_has(&system.simulate(OPTIONS, 2), &["quotes the error of a fault"]);
+        let listed = "commands.expected = ['lost, ']\ntest.nodes = 1";
+        system.replace("system.toml", "test.nodes = 1", listed).simulate(OPTIONS, 0);
+    }
+}
+
+#[test]
+#[ignore = "needs a sandbox, Python and curl"]
 fn an_error_that_one_driver_was_told_excuses_no_other_one() {
     let other = "sleep 2; echo HTTP Error 500; exit 1";
     let scripts = [("parallel_driver_a", "curl -X POST http://n1:8080/order"), ("parallel_driver_b", other)];
@@ -139,4 +157,6 @@ fn a_check_learns_the_outcomes_and_a_driver_without_a_success_proves_nothing() {
     reporting(r"success a\n").simulate(calm, 1);
     reporting(r"unknown a\n").simulate(calm, 4);
     assert_has(&reporting(r"ok a\n").simulate(calm, 2), &["wrote `ok a`"]);
+    let system = with_scripts(&[("serial_driver_a", ""), ("anytime_a", r#"echo success a >>"$WHITEWATER_OUTCOMES""#)]);
+    assert_has(&system.simulate(calm, 2), &["which a check can only read"]);
 }

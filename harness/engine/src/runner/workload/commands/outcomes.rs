@@ -35,6 +35,8 @@ pub(super) struct Outcomes {
     pub by_name: BTreeMap<String, Told>,
     /// The first line that has no outcome.
     pub unreadable: Option<String>,
+    /// Whether a check has changed the file that it should read. Its lines reach no other check.
+    pub has_lines_of_check: bool,
 }
 
 impl Outcomes {
@@ -68,6 +70,13 @@ impl Outcomes {
         Ok(Outcomes::parse(&String::from_utf8_lossy(&bytes)))
     }
 
+    /// Removes the file of a check, which had this length in bytes at its start.
+    pub fn of_check(file: &Path, length: u64) -> Outcomes {
+        let has_lines_of_check = fs::metadata(file).is_ok_and(|now| now.len() != length);
+        let _unless_the_check_has_removed_it = fs::remove_file(file);
+        Outcomes { has_lines_of_check, ..Outcomes::default() }
+    }
+
     /// Returns whether the driver has reported calls, and none of them has succeeded.
     pub fn lack_success(&self) -> bool {
         self.by_name.values().max().is_some_and(|best| *best != Told::Success)
@@ -78,8 +87,8 @@ pub(super) fn file_of_driver(notes: &Path, start: u64) -> PathBuf {
     notes.join(format!("{PREFIX}{start}"))
 }
 
-/// Writes the outcomes of all drivers so far to a file, and returns the path at which a check reads them.
-pub(super) fn file_of_check(notes: &Path, file: PathBuf) -> io::Result<PathBuf> {
+/// Writes the outcomes of all drivers so far to the file of a check. Returns its length in bytes.
+pub(super) fn write_for_check(notes: &Path, file: &Path) -> io::Result<u64> {
     let mut all = BTreeMap::<String, Told>::new();
     for entry in fs::read_dir(notes)? {
         let entry = entry?;
@@ -89,11 +98,9 @@ pub(super) fn file_of_check(notes: &Path, file: PathBuf) -> io::Result<PathBuf> 
             }
         }
     }
-    if all.is_empty() {
-        return Ok("/dev/null".into());
-    }
-    fs::write(&file, String::from_iter(all.iter().map(|(name, told)| format!("{} {name}\n", told.word()))))?;
-    Ok(file)
+    let text = String::from_iter(all.iter().map(|(name, told)| format!("{} {name}\n", told.word())));
+    fs::write(file, &text)?;
+    Ok(text.len() as u64)
 }
 
 #[cfg(test)]
@@ -111,7 +118,8 @@ mod tests {
         for (start, text) in (0..).zip(texts) {
             fs::write(file_of_driver(notes.path(), start), text).expect("a file");
         }
-        let read = || fs::read_to_string(file_of_check(notes.path(), notes.path().join("all")).expect("written"));
+        let all = notes.path().join("all");
+        let read = || write_for_check(notes.path(), &all).and_then(|_| fs::read_to_string(&all));
         assert_eq!(read().expect("a file"), "success a\nrefusal b\nunknown c\nrefusal d e\n");
         Outcomes::of_driver(&file_of_driver(notes.path(), 0), true).expect("a file");
         assert!(read().expect("a file").contains("success c\n"));
@@ -121,7 +129,7 @@ mod tests {
         #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
         #[test]
         fn a_line_is_an_outcome_or_unreadable(line in "(success|refusal|unknown|ok| |\t|\r|[a-zé]){1,5}") {
-            let Outcomes { by_name, unreadable } = Outcomes::parse(&format!("{line}\n"));
+            let Outcomes { by_name, unreadable, .. } = Outcomes::parse(&format!("{line}\n"));
             prop_assert_eq!(by_name.len() + unreadable.iter().len(), usize::from(!line.trim().is_empty()));
             prop_assert!(by_name.keys().all(|name| !name.is_empty() && line.contains(name)));
         }

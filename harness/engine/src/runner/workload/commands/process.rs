@@ -89,6 +89,8 @@ pub(super) struct Started<'a> {
     pub junit: PathBuf,
     /// The file to which a driver writes its outcomes, or from which a check reads them.
     outcomes: PathBuf,
+    /// For a check, the length of that file at its start, in bytes.
+    given_outcomes: Option<u64>,
     _known: KnownScript,
     output: PathBuf,
     /// Writes that file.
@@ -139,11 +141,9 @@ impl CommandRunner<'_> {
         let junit = output.with_extension("xml");
         command.env("WHITEWATER_JUNIT", &junit);
         let is_check = CommandKind::is(name, CommandKind::CHECKS);
-        let outcomes = if is_check {
-            outcomes::file_of_check(&self.notes, output.with_extension(OUTCOMES))?
-        } else {
-            outcomes::file_of_driver(&self.notes, number)
-        };
+        let outcomes =
+            if is_check { output.with_extension(OUTCOMES) } else { outcomes::file_of_driver(&self.notes, number) };
+        let given_outcomes = if is_check { Some(outcomes::write_for_check(&self.notes, &outcomes)?) } else { None };
         command.env(outcomes::VARIABLE, &outcomes);
         let cued_seed = cluster.activity.later_seed.get().or(cluster.activity.branch_seed.get());
         let seed = cued_seed.copied().unwrap_or(cluster.test().seed);
@@ -196,6 +196,7 @@ impl CommandRunner<'_> {
             launch,
             junit,
             outcomes,
+            given_outcomes,
             _known: known,
             output,
             log,
@@ -273,11 +274,10 @@ impl Started<'_> {
     }
 
     fn take_outcomes(&self, status: ExitStatus) -> io::Result<Outcomes> {
-        if !CommandKind::is(&self.name, CommandKind::CHECKS) {
-            return Outcomes::of_driver(&self.outcomes, status.code().is_some());
+        match self.given_outcomes {
+            Some(length) => Ok(Outcomes::of_check(&self.outcomes, length)),
+            None => Outcomes::of_driver(&self.outcomes, status.code().is_some()),
         }
-        let _only_if_drivers_have_reported = fs::remove_file(self.output.with_extension(OUTCOMES));
-        Ok(Outcomes::default())
     }
 
     /// Returns a sentence if the command has violated an assertion after the last checks.

@@ -105,6 +105,13 @@ fn answer_of(test: &TestCase, all: &[TestCase]) -> Answer {
     }
 }
 
+fn doubt_about_check(name: &str, check: &str) -> String {
+    format!(
+        "{name} failed a check that quotes the error of a fault: `{check}`; if that failure is acceptable, add it to \
+         `expected`, and otherwise leave the error out of the message"
+    )
+}
+
 fn runs_under_faults(name: &str) -> bool {
     CommandKind::is(name, CommandKind::DRIVERS) || CommandKind::is(name, &[CommandKind::Anytime])
 }
@@ -123,6 +130,14 @@ impl Started<'_> {
         if let Some(line) = &outcomes.unreadable {
             let sentence = format!(
                 "{} wrote `{line}` to ${}; a line there is `success`, `refusal` or `unknown`, and then a name",
+                self.name,
+                outcomes::VARIABLE
+            );
+            suites.undecided.entry(self.name.clone()).or_insert(sentence);
+        }
+        if outcomes.has_lines_of_check {
+            let sentence = format!(
+                "{} wrote to ${}, which a check can only read; make its calls in a driver",
                 self.name,
                 outcomes::VARIABLE
             );
@@ -152,7 +167,7 @@ impl Started<'_> {
         if has_failed && findings.unexpected.is_empty() && self.may_have_errors() {
             let errors = self.errors_of_command(status, output, &results, &mut findings);
             if findings.unexpected.is_empty() {
-                self.judge_errors(finished, errors, &output.last_words);
+                self.judge_errors(finished, errors, &output.last_words, &mut findings.doubt);
             }
         }
         finished.fail_for(findings.unexpected);
@@ -243,8 +258,17 @@ impl Started<'_> {
         }
     }
 
-    fn judge_errors(&self, finished: &mut Finished, errors: Vec<Error>, last_words: &[String]) {
-        let Some(error) = errors.into_iter().find(|error| !self.expects(error)) else {
+    fn judge_errors(
+        &self,
+        finished: &mut Finished,
+        errors: Vec<Error>,
+        last_words: &[String],
+        doubt: &mut Option<String>,
+    ) {
+        let Some(error) = errors.iter().find(|error| !self.expects(error)).cloned() else {
+            if let Some(check) = errors.iter().find(|error| self.is_check_with_told_error(error)) {
+                doubt.get_or_insert(doubt_about_check(&self.name, &check.summary));
+            }
             return finished.excuse(Rule::Expected);
         };
         // The verdict might quote the expected error otherwise.
@@ -258,7 +282,12 @@ impl Started<'_> {
         let mut findings = Findings::default();
         for test in tests.iter().filter(|test| test.has_failed()) {
             match errors::judge(test, tests, |error| self.expects(error)) {
-                Judgement::Expected => {}
+                Judgement::Expected => {
+                    let strict = errors::judge(test, tests, |error| !self.is_check_with_told_error(error));
+                    if let Judgement::Unexpected(check, _) | Judgement::Unclear(check) = strict {
+                        findings.doubt.get_or_insert(doubt_about_check(&test.name, &check));
+                    }
+                }
                 Judgement::Unclear(line) => {
                     findings.doubt.get_or_insert(format!(
                         "{} failed, and Go does not say whether `{line}` is an error; if it is a log, add it to `expected`",
@@ -282,8 +311,17 @@ impl Started<'_> {
     }
 
     pub(super) fn is_listed(&self, line: &str) -> bool {
+        self.is_listed_by_user(line) || self.told_errors().iter().any(|error| error.is_named_in(line))
+    }
+
+    fn is_listed_by_user(&self, line: &str) -> bool {
         self.runner.cluster.system().spec().expected_errors.iter().any(|pattern| pattern.occurs_in(line))
-            || self.told_errors().iter().any(|error| error.is_named_in(line))
+    }
+
+    /// Returns whether an expected error is a failed check that only a fault's error excuses. The check may have demanded
+    /// success, or found wrong data after that error.
+    fn is_check_with_told_error(&self, expected: &Error) -> bool {
+        expected.is_failed_check() && !expected.lines().any(|line| self.is_listed_by_user(line))
     }
 
     /// Returns the errors that a fault may have told this driver, or the service that it uses.

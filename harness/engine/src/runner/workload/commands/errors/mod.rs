@@ -57,6 +57,11 @@ impl Error {
         }
     }
 
+    /// Returns whether the script itself has judged something to be wrong, and does not only pass an error on.
+    pub fn is_failed_check(&self) -> bool {
+        self.is_assertion || is_among(&FAILED_CHECKS, &self.summary)
+    }
+
     /// Returns the lines of which a pattern has to match one.
     pub fn lines(&self) -> impl Iterator<Item = &String> {
         self.message.iter().chain(&self.details)
