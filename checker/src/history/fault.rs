@@ -52,6 +52,9 @@ impl Fault {
     /// The name among the parameters of the message at which a fault has begun.
     #[doc(hidden)]
     pub const MESSAGE: &str = "message";
+    /// The same for the call that the sender had open, by the name under which it reports its outcome.
+    #[doc(hidden)]
+    pub const OPEN_CALL: &str = "open_call";
 
     /// The target or shape of a fault whose plan has named the nodes or links.
     #[doc(hidden)]

@@ -16,9 +16,14 @@ use whitewater_model::{
     store::{RunDir, read_json},
     verdict::Evidence,
 };
-use whitewater_search::search::{Case, Finding};
+use whitewater_search::{
+    search::{Case, Finding},
+    shrink::in_named_calls,
+};
 
+/// The numbers of faults that an entry names, and that count as few.
 const FAULTS_MAX: usize = 2;
+const FEW_FAULTS: usize = 4;
 
 /// A case of a finding.
 #[derive(Clone, Copy)]
@@ -123,12 +128,18 @@ impl Member<'_> {
         faults.retain(|fault| fault.started.is_some_and(|start| time.is_none_or(|time| start <= time)));
         let kinds = Vec::from_iter(BTreeSet::from_iter(faults.iter().map(|fault| fault.nemesis.clone())));
         let number = plural(faults.len() as u64, "fault", "faults");
-        let doubt = if self.finding.is_shrunk || faults.len() == 1 { "" } else { "; it may not need them all" };
-        let words = match faults.len() {
+        // A finding counts as shrunk once its nemeses are known.
+        let is_minimal = faults.len() == 1 || self.finding.is_shrunk && faults.len() <= FEW_FAULTS;
+        let doubt = if is_minimal { "" } else { "; it may not need them all" };
+        let mut words = match faults.len() {
             0 => "without a fault".to_owned(),
             1..=FAULTS_MAX => format!("after {number}: {}{doubt}", Vec::from_iter(faults.iter().map(named)).join("; ")),
             _ => format!("after {number} ({}){doubt}", listed(&kinds)),
         };
+        let in_calls = in_named_calls(&faults, &self.case().observed.summary);
+        if faults.len() > FAULTS_MAX && in_calls.len() <= FEW_FAULTS {
+            words.extend(in_calls.iter().map(|(fault, call)| format!("; during the call {call}: {}", named(fault))));
+        }
         Some(NodeLabels::read(&run).apply(&words))
     }
 }

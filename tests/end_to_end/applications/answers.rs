@@ -121,6 +121,23 @@ status=$(curl -o /dev/null -w '%{http_code}' -X POST $url)
 
 #[test]
 #[ignore = "needs a sandbox, Python and curl"]
+fn a_fault_records_the_call_that_its_driver_had_open() {
+    let driver = r#"name=order-$WHITEWATER_SEED url=http://n1:8080/orders/$WHITEWATER_SEED
+echo unknown $name >>"$WHITEWATER_OUTCOMES"
+if curl -X POST $url; then word=success; elif [ $? = 56 ]; then word=refusal; else word=unknown; fi
+echo $word $name >>"$WHITEWATER_OUTCOMES""#;
+    let check = r#"! sed -n 's/^refusal \(.*\)/\1 was refused, and is stored/p' "$WHITEWATER_OUTCOMES" | grep -m1 ."#;
+    let system = with_scripts(&[("serial_driver_a", driver), ("eventually_a", check)]);
+    let system = system.faults(&[&at("POST /orders/*", "'reset-after'").replace("`',", "` 3 times',")]);
+    for mode in ["", "--deterministic"] {
+        let said = system.test(&format!("--schedule faults.toml --time-limit 2m --end-after-faults 1s {mode}"), 1);
+        let call = system.results()["faults"][0]["parameters"]["open_call"].as_str().expect("a call").to_owned();
+        assert_has(&said, &[&format!("{call} was refused, and is stored")]);
+    }
+}
+
+#[test]
+#[ignore = "needs a sandbox, Python and curl"]
 fn traffic_that_is_not_http_1_gets_no_answers_and_the_result_says_so() {
     for (request, note) in [
         ("curl -m 1 https://n1:8080/", "use an `http://` address"),

@@ -1,4 +1,4 @@
-//! The nemeses that may have caused a failure.
+//! The nemeses and the faults that may have caused a failure.
 
 use crate::{
     checker::{AvailabilityRule, Checker as _, Results},
@@ -34,4 +34,30 @@ fn nemeses_until(results: &Results, time: Option<u64>) -> BTreeSet<String> {
 /// Returns the nemesis that stands for this one in a signature. Some differ only in the moments of their faults.
 pub fn cause(nemesis: &str) -> &str {
     Family::find(nemesis).and_then(|family| family.kinds[0].traits.cause).unwrap_or(nemesis)
+}
+
+/// Returns the faults that hit a request during a call that this message names, each with the name of that call.
+#[doc(hidden)]
+pub fn in_named_calls<'a>(faults: &'a [Fault], message: &str) -> Vec<(&'a Fault, &'a str)> {
+    let call = |fault: &'a Fault| Some((fault, fault.parameters.get(Fault::OPEN_CALL)?.as_str()?));
+    faults.iter().filter_map(call).filter(|(_, name)| has_name(message, name)).collect()
+}
+
+/// `order-1` is not named in `order-12`, or in `order-1/a`.
+fn has_name(message: &str, name: &str) -> bool {
+    let is_gap = |letter: Option<char>| letter.is_none_or(|it| !it.is_alphanumeric() && !"-_/".contains(it));
+    let stands_alone =
+        |at: usize| is_gap(message[..at].chars().next_back()) && is_gap(message[at + name.len()..].chars().next());
+    message.match_indices(name).any(|(at, _)| stands_alone(at))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_call_is_named_only_as_a_whole() {
+        assert!(has_name("`order-12` and order-1: lost", "order-1"));
+        assert!(!has_name("order-12, order-1/a and reorder-1 are lost", "order-1"));
+    }
 }

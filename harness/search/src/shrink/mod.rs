@@ -44,6 +44,8 @@ mod trials;
 
 pub use crate::symptom::{RECOVERY, Symptom};
 #[doc(hidden)]
+#[doc(hidden)]
+pub use cause::in_named_calls;
 pub use cut::by_call_numbers;
 pub use features::NeededFeatures;
 pub use needed::NeededFaults;

@@ -41,6 +41,10 @@ impl Reducer {
         self.begun.iter().any(|it| it == part)
     }
 
+    pub fn is_smaller_part(&self, part: &[usize]) -> bool {
+        part.len() < self.left.len() && is_within(part, &self.left)
+    }
+
     pub fn is_rejected(&self, part: &[usize]) -> bool {
         self.rejected.iter().any(|it| it == part)
     }

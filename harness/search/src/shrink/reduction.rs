@@ -52,6 +52,8 @@ pub struct Reduction {
     pub(crate) is_exact: bool,
     /// The attempt whose run shows the finding, with the faults after its violation.
     shown_by: Attempt,
+    /// The parts to which the record of the first trial points. They come before all others.
+    suspects: Vec<Vec<usize>>,
 }
 
 impl Reduction {
@@ -71,14 +73,28 @@ impl Reduction {
             replays_begun: 0,
             undecided: Vec::new(),
             is_exact: false,
+            suspects: Vec::new(),
         }
     }
 
     /// As [`Reduction::new`], without the faults at these positions. They never began, so no trial has to rule them out.
-    pub(crate) fn without(trial: &Round, seen_ns: Option<u64>, never_begun: &[usize]) -> Reduction {
+    /// Each of the suspects is a list of positions, too.
+    pub(crate) fn without(
+        trial: &Round,
+        seen_ns: Option<u64>,
+        never_begun: &[usize],
+        suspects: &[Vec<usize>],
+    ) -> Reduction {
         let begun = Round { faults: retained(&trial.faults, |it| !never_begun.contains(&it)), length: trial.length };
         let shown_by = Attempt { round: trial.clone(), rounds: 1, is_replay: false };
-        Reduction { shown_by, ..Reduction::new(&begun, seen_ns) }
+        let among_begun = |position: &usize| position - never_begun.iter().filter(|it| *it < position).count();
+        let suspects = suspects.iter().map(|part| part.iter().map(among_begun).collect()).collect();
+        Reduction { shown_by, suspects, ..Reduction::new(&begun, seen_ns) }
+    }
+
+    /// Returns an untried suspect that would be a step forward.
+    pub(crate) fn next_suspect(&self) -> Option<Vec<usize>> {
+        self.suspects.iter().find(|part| self.reducer.is_smaller_part(part) && !self.reducer.has_begun(part)).cloned()
     }
 
     /// Returns the next attempt, or `None` if there is none at present. With `is_late`, no more parts are tried.
@@ -142,7 +158,8 @@ impl Reduction {
     }
 
     fn next_part(&self) -> Option<(Attempt, Vec<usize>)> {
-        let chosen = self.other_nemeses().into_iter().chain(self.reducer.next().map(|cut| cut.kept));
+        let chosen =
+            self.next_suspect().into_iter().chain(self.other_nemeses()).chain(self.reducer.next().map(|cut| cut.kept));
         let chosen = chosen.filter(|_| self.tried.len() < CANDIDATES_MAX);
         // Without the latter, the finding does not count as shrunk.
         let first = chosen.chain(self.without_one()).find(|part| !self.reducer.has_begun(part));
@@ -213,6 +230,15 @@ mod tests {
     fn described(faults: &[PlannedFault]) -> Vec<String> {
         let starts = earliest(faults).into_iter().map(|ns| ns / 1_000_000_000);
         faults.iter().zip(starts).map(|(fault, start)| format!("{} {start}", fault.kind.name)).collect()
+    }
+
+    #[test]
+    fn a_suspect_is_tried_first() {
+        let reduction = Reduction::without(&trial(), None, &[0], &[vec![1]]);
+        assert_eq!(causes(&reduction.next(false).expect("an attempt").round.faults), ["partition"].into());
+        let reduction = Reduction::without(&trial(), None, &[0], &[vec![3]]);
+        assert_eq!(reduction.next(false).expect("an attempt").round.faults.len(), 1);
+        assert_eq!(reduction.next_suspect(), Some(vec![2]));
     }
 
     #[test]

@@ -59,6 +59,7 @@ impl NemesisContext<'_> {
         let [from, to] = hit.route;
         let message = Message { from, to, is_answer: false, content: Content::Request(hit.kind), stack: 0 };
         self.note_message(&Sent { message, time: hit.time_ns, number: passing + 1 }, &hosts, fault);
+        fault.parameters.extend(hit.call.map(|name| (Fault::OPEN_CALL.to_owned(), name.into())));
         fault.nodes = vec![hosts.name(to).to_owned()];
         fault.target = Fault::NAMED.to_owned();
         let now = self.now();

@@ -3,6 +3,7 @@
 use crate::{
     checker::Results,
     exit::Failure,
+    history::Fault,
     nemesis::{PlannedFault, Round},
     search::{
         Accepted, Attempt, Case, Observed, Reduction, Search,
@@ -12,7 +13,7 @@ use crate::{
         },
     },
     series::Proposal,
-    shrink::features::FeatureReduction,
+    shrink::{features::FeatureReduction, in_named_calls},
     statistics::Rate,
     store::{RunDir, Subject, read_json},
     test::{RunSpec, Test},
@@ -20,13 +21,17 @@ use crate::{
     words::plural,
 };
 use std::{
+    cmp::Reverse,
     collections::{BTreeMap, BTreeSet},
     mem,
     path::{Path, PathBuf},
+    time::Duration,
 };
 
 /// A candidate is tried only if so many trials of its length fit into the rest of the share, one after the other.
 const LAST_TRIALS: f64 = 2.5;
+/// The numbers of the last answers before a violation that are tried alone.
+const LAST_SUSPECTS: [usize; 2] = [1, 3];
 
 /// Each finding keeps a run. So of the lines and messages in one trial, only so many become findings: of those that are
 /// not accepted, and of those that one entry accepts.
@@ -47,13 +52,32 @@ pub(in crate::search) struct Shrinking {
     pub(super) features: FeatureReduction,
 }
 
-/// Returns the positions of the faults that never began in the run that is kept in this folder.
-fn never_begun(round: &Round, folder: &Path) -> Vec<usize> {
-    let results: Results = read_json(&RunDir::new(folder.join(saved::RUN)).results()).unwrap_or_default();
+/// Returns the positions of the faults that never began in the run with these results.
+fn never_begun(round: &Round, results: &Results) -> Vec<usize> {
     let is_skipped = |planned: &PlannedFault| {
         results.faults.iter().any(|it| it.id == planned.id && it.kind == planned.kind.name && it.started.is_none())
     };
     (0..round.faults.len()).filter(|position| is_skipped(&round.faults[*position])).collect()
+}
+
+/// Returns the parts that are likely to be enough, of faults that have answered requests. Dozens of these wait from the start of
+/// a trial, so only the record tells which of them were near the violation.
+fn suspects(round: &Round, results: &Results, observed: &Observed) -> Vec<Vec<usize>> {
+    let position = |fault: &Fault| {
+        round.faults.iter().position(|it| it.id == fault.id && it.kind.name == fault.kind && it.answer().is_some())
+    };
+    let part = |faults: &[&Fault]| Vec::from_iter(BTreeSet::from_iter(faults.iter().copied().filter_map(position)));
+    let mut near =
+        Vec::from_iter(in_named_calls(&results.faults, &observed.summary).into_iter().map(|(fault, _)| fault));
+    let mut parts = vec![part(&near)];
+    // The checks after the load may see the effect of any fault.
+    if let Some(time) = observed.time.filter(|time| near.is_empty() && Duration::from_nanos(*time) < round.length) {
+        near.extend(results.faults.iter().filter(|fault| fault.started.is_some_and(|start| start <= time)));
+    }
+    near.sort_by_key(|fault| Reverse(fault.started));
+    parts.extend(LAST_SUSPECTS.iter().filter_map(|count| near.get(..*count)).map(part));
+    parts.retain(|part| !part.is_empty());
+    parts
 }
 
 /// Leaves out the lines and messages of a trial that are too many to list. Returns whether any of them is not accepted.
@@ -118,7 +142,9 @@ impl Search<'_> {
         }
         // The time of an outage is its start, and it needs the time after that.
         let seen_ns = observed.time.filter(|_| observed.symptom.is_safety());
-        let mut reduction = Reduction::without(&round, seen_ns, &never_begun(&round, &folder));
+        let results: Results = read_json(&RunDir::new(folder.join(saved::RUN)).results()).unwrap_or_default();
+        let (never_begun, suspects) = (never_begun(&round, &results), suspects(&round, &results, observed));
+        let mut reduction = Reduction::without(&round, seen_ns, &never_begun, &suspects);
         reduction.is_exact = test.deterministic;
         self.save_test((number, position), &test, (&reduction.best.round, reduction.best.rounds))?;
         if position == 0 {
@@ -156,8 +182,9 @@ impl Search<'_> {
         let open = self.state.findings.iter().filter(|finding| !finding.is_accepted);
         let attempts = open.filter_map(|finding| {
             let Shrinking { test, reduction, .. } = self.triage.shrinking.get(&finding.number)?;
-            // The replays need their time after the last candidate.
-            let has_time = |it: &Attempt| self.cost(&trial(test, &it.round, it.rounds)).mul_f64(LAST_TRIALS) <= left;
+            // The replays need their time after the last candidate. A suspect is worth more than they are.
+            let trials = if reduction.next_suspect().is_some() { 1.0 } else { LAST_TRIALS };
+            let has_time = |it: &Attempt| self.cost(&trial(test, &it.round, it.rounds)).mul_f64(trials) <= left;
             let attempt = reduction.next(false)?;
             let attempt = if has_time(&attempt) { attempt } else { reduction.next(true)? };
             let mut trial = trial(test, &attempt.round, attempt.rounds);

@@ -72,6 +72,8 @@ pub struct Hit {
     pub route: Route,
     pub kind: RequestKind,
     driver: Option<u32>,
+    /// The call that this driver had open.
+    pub call: Option<String>,
     /// When the request came, on the monotonic clock.
     pub time_ns: u64,
 }
@@ -205,7 +207,7 @@ impl Rules {
     pub(super) fn claim(self: &Arc<Rules>, ends: Ends, request: &Request) -> Option<(Plan, Claim)> {
         let route = ends.map(|end| end.ip());
         let (state, identity) = (&mut *lock(&self.0), Identity::of(route, request));
-        let mut hit = Hit { route, kind: identity.kind.clone(), driver: None, time_ns: monotonic_ns() };
+        let mut hit = Hit { route, kind: identity.kind.clone(), driver: None, call: None, time_ns: monotonic_ns() };
         let claim = |rule, hit, detour| Claim { rules: Arc::clone(self), rule, hit, detour: Arc::clone(detour) };
         if let Some(page) = state.pages.iter().find(|page| page.rest.is_asked_by(request)) {
             return Some((Plan::RestOfPage(page.rest.clone()), claim(None, hit, &page.detour)));
@@ -221,6 +223,7 @@ impl Rules {
         active.taken.get_or_insert_with(|| identity.clone());
         let answer = active.rule.answer;
         hit.driver = scripts::owner(ends[0], Purpose::Driver);
+        hit.call = hit.driver.and_then(scripts::open_call);
         let claim = claim(answer.reaches_server().then_some((id, identity.clone())), hit.clone(), &active.detour);
         if answer.reaches_server() {
             active.progress.send_modify(|progress| progress.waiting += 1);

@@ -83,6 +83,14 @@ impl Outcomes {
     }
 }
 
+/// Returns the name in the last line of a driver's file, if its outcome is still unknown.
+pub(super) fn open_call(file: &Path) -> Option<String> {
+    let bytes = fs::read(file).ok()?;
+    let text = String::from_utf8_lossy(&bytes);
+    let (name, told) = Outcomes::parse(text.split_inclusive('\n').next_back()?).by_name.pop_first()?;
+    (told == Told::Unknown).then_some(name)
+}
+
 pub(super) fn file_of_driver(notes: &Path, start: u64) -> PathBuf {
     notes.join(format!("{PREFIX}{start}"))
 }

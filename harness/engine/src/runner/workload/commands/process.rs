@@ -181,6 +181,10 @@ impl CommandRunner<'_> {
         };
         let purpose = if is_check { Purpose::Check } else { Purpose::Driver };
         let (group, known) = (Group(child.id()), crate::world::note_script(child.id(), purpose));
+        if !is_check {
+            let file = outcomes.clone();
+            known.tell_calls(move || outcomes::open_call(&file));
+        }
         let is_in_time = self.can_start(place, node) && self.node_state(place, node).main == before.main;
         if !child.stdin.take().is_some_and(|mut gate| is_in_time && gate.write_all(b"\n").is_ok()) {
             assertions.inspect(|file| file.retire());
