@@ -20,22 +20,25 @@ use moments::{Moments, STATEMENTS};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Fresh {
-    /// The moments of the steps of a transaction may have any order. InnoDB's REPEATABLE READ needs that: it mixes reads
-    /// from a snapshot with steps on the newest version.
+    /// The moments of the steps of a transaction may have any order. InnoDB's REPEATABLE READ needs that for a transaction
+    /// that writes: it mixes reads from a snapshot with steps on the newest version.
     ReadCommitted,
     /// The moments have the order of the statements.
     MonotonicAtomicView,
+    /// As `ReadCommitted`, but all steps of a transaction that only reads have one moment. InnoDB's REPEATABLE READ keeps that.
+    SnapshotReads,
 }
 
 impl Fresh {
-    /// All promises. The strongest comes first.
-    pub const ALL: [Fresh; 2] = [Fresh::MonotonicAtomicView, Fresh::ReadCommitted];
+    /// All promises. The weakest comes last.
+    pub const ALL: [Fresh; 3] = [Fresh::MonotonicAtomicView, Fresh::SnapshotReads, Fresh::ReadCommitted];
 
     /// Returns the name on the command line.
     pub fn promise_name(self) -> &'static str {
         match self {
             Fresh::ReadCommitted => "fresh-read-committed",
             Fresh::MonotonicAtomicView => "fresh-monotonic-atomic-view",
+            Fresh::SnapshotReads => "fresh-snapshot-reads",
         }
     }
 
@@ -46,6 +49,7 @@ impl Fresh {
             Fresh::MonotonicAtomicView => {
                 "fresh-read-committed, and a statement sees each commit that an earlier one saw"
             }
+            Fresh::SnapshotReads => "fresh-read-committed, and a transaction that only reads sees one snapshot",
         }
     }
 
@@ -61,8 +65,8 @@ impl Fresh {
         judgement.is_incomplete |= moments.is_open;
         let mut search = Search::new(&graph, budget.steps.min(SEARCH_STEPS_MAX));
         let mut cycles = search.short(reason::DATA | reason::REALTIME | STATEMENTS);
-        if self == Fresh::MonotonicAtomicView && !cycles.is_empty() {
-            // A violation of the weaker promise says more, and has the same name under both promises.
+        if self != Fresh::ReadCommitted && !cycles.is_empty() {
+            // A violation of the weaker promise says more, and has the same name under all promises.
             let stale = search.short(reason::DATA | reason::REALTIME);
             if !stale.is_empty() {
                 cycles = stale;

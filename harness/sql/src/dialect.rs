@@ -40,10 +40,10 @@ impl Dialect {
     /// Returns the promise that the vendor documents for a level. With several nodes, a read may come from one that lags.
     pub fn promise(self, level: Isolation, has_one_server: bool) -> &'static str {
         let [fresh, lagging] = match (self, level) {
-            (_, Serializable) => ["serializable"; 2],
+            (_, Serializable) => ["strict-serializable", "serializable"],
             (Dialect::Postgres, RepeatableRead) => ["strong-snapshot-isolation", "snapshot-isolation"],
             // InnoDB reads from a snapshot, but updates the newest version of a row, and then shows that one.
-            (Dialect::Mysql, RepeatableRead) => ["fresh-read-committed", "read-committed"],
+            (Dialect::Mysql, RepeatableRead) => ["fresh-snapshot-reads", "read-committed"],
             (Dialect::Mysql, ReadUncommitted) => ["read-uncommitted"; 2],
             (_, ReadCommitted | ReadUncommitted) => ["fresh-monotonic-atomic-view", "read-committed"],
         };

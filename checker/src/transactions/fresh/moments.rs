@@ -2,10 +2,13 @@
 //!
 //! The nodes are first all commits, then all starts, and then all steps. A step follows the commit of the version that it
 //! saw, and precedes the commit of the next one.
+//!
+//! If the steps of a transaction share one moment, each has two nodes. Its first one follows what it saw, its second one
+//! precedes what it missed, and each first node precedes each second node. A single node could not name the steps of a cycle.
 
 use super::Fresh;
 use crate::transactions::graph::{Edges, Graph, reason};
-use crate::transactions::history::rows::Step;
+use crate::transactions::history::rows::{Function, Step};
 use crate::transactions::history::{History, Op};
 use crate::transactions::list_append::{Lists, Meaning};
 use crate::transactions::order;
@@ -15,7 +18,16 @@ const WITHIN: u8 = 0;
 /// The reason of an edge between two statements of a transaction.
 pub const STATEMENTS: u8 = reason::PROCESS;
 
+/// The edges that the node of a step has to other transactions.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Side {
+    Both,
+    Seen,
+    Missed,
+}
+
 pub struct Moments<'a> {
+    pub promise: Fresh,
     pub history: &'a History,
     pub lists: &'a Lists<'a>,
     /// The steps of the effective transactions.
@@ -31,14 +43,19 @@ pub struct Moments<'a> {
 impl<'a> Moments<'a> {
     /// The history must keep read-committed, so that each key has an order.
     pub fn with_graph(history: &'a History, lists: &'a Lists<'a>, promise: Fresh) -> (Moments<'a>, Graph) {
-        let mut steps = Vec::new();
+        let (mut steps, mut sides) = (Vec::new(), Vec::new());
         for id in history.ids().filter(|&id| lists.is_there(id)) {
-            steps.extend(history.steps(id).into_iter().map(|step| (id, step)));
+            let has_snapshot = promise == Fresh::SnapshotReads && only_reads(history, id);
+            for side in if has_snapshot { &[Side::Seen, Side::Missed][..] } else { &[Side::Both] } {
+                steps.extend(history.steps(id).into_iter().map(|step| (id, step)));
+                sides.resize(steps.len(), *side);
+            }
         }
         let nodes = 2 * history.len() + steps.len();
         let mut edges = Edges::new(nodes);
         let deleters = deleters(history, lists);
-        let mut moments = Moments { history, lists, steps, deleters, later_writes: Vec::new(), is_open: false };
+        let mut moments =
+            Moments { promise, history, lists, steps, deleters, later_writes: Vec::new(), is_open: false };
         for key in 0..history.keys() {
             let (hub, unread) = (edges.hub(), &lists.row(key as u32).unread);
             let deleter = moments.deleters[key].filter(|_| unread.is_empty());
@@ -47,9 +64,10 @@ impl<'a> Moments<'a> {
             // The later of two appends has seen the commit of the other.
             moments.is_open |= promise == Fresh::MonotonicAtomicView && unread.len() > 1;
         }
-        for index in 0..moments.steps.len() {
-            moments.add_step(index, &mut edges);
+        for (index, side) in sides.iter().enumerate() {
+            moments.add_step(index, *side, &mut edges);
         }
+        moments.join_sides(&sides, &mut edges);
         if promise == Fresh::MonotonicAtomicView {
             moments.order_statements(&mut edges);
         }
@@ -87,7 +105,7 @@ impl<'a> Moments<'a> {
         self.history.version_of(version).writer
     }
 
-    fn add_step(&mut self, index: usize, edges: &mut Edges) {
+    fn add_step(&mut self, index: usize, side: Side, edges: &mut Edges) {
         let (node, (id, step)) = (self.node(index), self.steps[index]);
         edges.add(self.start(id), node, WITHIN);
         edges.add(node, id, WITHIN);
@@ -96,10 +114,10 @@ impl<'a> Moments<'a> {
             Step::Op(at) => (reason::WW, self.around_op(id, at)),
             Step::Row(at) => (reason::WR, self.around_row(id, at)),
         };
-        if let Some(seen) = seen.filter(|&seen| seen != id) {
+        if let Some(seen) = seen.filter(|&seen| seen != id && side != Side::Missed) {
             edges.add(seen, node, why);
         }
-        if let Some(missed) = missed {
+        if let Some(missed) = missed.filter(|_| side != Side::Seen) {
             edges.add(node, missed, reason::RW);
         }
     }
@@ -139,6 +157,18 @@ impl<'a> Moments<'a> {
         }
     }
 
+    fn join_sides(&self, sides: &[Side], edges: &mut Edges) {
+        let mut first = 0;
+        for steps in self.steps.chunk_by(|(one, _), (other, _)| one == other) {
+            let count = if sides[first] == Side::Seen { steps.len() / 2 } else { 0 };
+            for (seen, missed) in (0..count).flat_map(|seen| (0..count).map(move |missed| (seen, missed))) {
+                let why = if seen == missed { WITHIN } else { STATEMENTS };
+                edges.add(self.node(first + seen), self.node(first + count + missed), why);
+            }
+            first += steps.len();
+        }
+    }
+
     fn order_statements(&self, edges: &mut Edges) {
         let (mut previous, mut first) = (0..0, 0);
         for (index, &(id, step)) in self.steps.iter().enumerate() {
@@ -151,6 +181,11 @@ impl<'a> Moments<'a> {
             }
         }
     }
+}
+
+/// A deletion looks at the newest version of its row, even if it finds none.
+fn only_reads(history: &History, id: u32) -> bool {
+    history.ops(id).iter().all(|op| op.is_read()) && history.rows(id).iter().all(|row| row.function != Function::Delete)
 }
 
 /// Returns the deleter of each key. If a row has disappeared, its only deletion of unknown outcome has happened.

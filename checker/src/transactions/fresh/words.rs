@@ -1,5 +1,6 @@
 //! Describes a cycle of moments.
 
+use super::Fresh;
 use super::moments::{Moments, STATEMENTS};
 use crate::Precedence;
 use crate::transactions::anomaly::{Anomaly, Class, Order};
@@ -50,8 +51,17 @@ pub fn finding(moments: &Moments<'_>, cycle: Cycle) -> Option<Finding> {
         edges.push(edge);
     }
     let needs_statements = points.iter().any(|point| point.1 == STATEMENTS);
-    let (anomaly, summary) = class(moments, &edges, needs_statements)?;
-    if !matches!(anomaly, Anomaly::Cycle(..)) {
+    let needs_snapshot = needs_statements && moments.promise == Fresh::SnapshotReads;
+    let (anomaly, summary) = if needs_snapshot {
+        let misses = points.iter().filter(|point| point.1 == reason::RW);
+        let mut steps = misses.filter_map(|&((id, step), _)| Some(moments.plain(id, step?)));
+        split_snapshot(moments, &edges, steps.any(|step| matches!(step, Step::Row(_))))?
+    } else {
+        class(moments, &edges, needs_statements)?
+    };
+    if needs_snapshot {
+        because.push("A transaction that only reads does all its steps at one moment, so this is a circle.".to_owned());
+    } else if !matches!(anomaly, Anomaly::Cycle(..)) {
         let order = if needs_statements { " in their order" } else { "" };
         because.push(format!(
             "A transaction does its steps{order} between its start and its commit, so this is a circle."
@@ -71,6 +81,16 @@ fn class(moments: &Moments<'_>, edges: &[Edge], needs_statements: bool) -> Optio
         if needs_statements { (Anomaly::NonMonotonicView, "that step") } else { (Anomaly::StaleRead, "T1 began") };
     let key = moments.history.key_text(first.key?);
     Some((anomaly, format!("a step of T1 missed what T2 did to {key}, although T2 had committed before {moment}")))
+}
+
+/// A missed write leads to a commit, so no two misses are adjacent.
+fn split_snapshot(moments: &Moments<'_>, edges: &[Edge], has_predicate: bool) -> Option<(Anomaly, String)> {
+    let misses = edges.iter().filter(|edge| edge.by == Precedence::Rw).count();
+    let class = if misses == 1 { Class::GSingle } else { Class::GNonadjacent };
+    let order = if edges.iter().any(|edge| edge.key.is_none()) { Order::RealTime } else { Order::Plain };
+    let anomaly = if has_predicate { Anomaly::Phantom(class, order) } else { Anomaly::Cycle(class, order) };
+    let key = moments.history.key_text(edges.first()?.key?);
+    Some((anomaly, format!("a step of T1 missed what T2 did to {key}, although T1 saw a moment after T2's commit")))
 }
 
 /// Returns the number of the statement of a step, from 1.

@@ -20,6 +20,7 @@ enum Promise {
 
 const FRESH: Promise = Promise::Fresh(Fresh::ReadCommitted);
 const MONOTONIC: Promise = Promise::Fresh(Fresh::MonotonicAtomicView);
+const SNAPSHOTS: Promise = Promise::Fresh(Fresh::SnapshotReads);
 
 impl Promise {
     fn check(self, operations: &[Operation]) -> CheckResult {

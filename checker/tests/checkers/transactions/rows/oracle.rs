@@ -1,6 +1,6 @@
 //! A brute-force oracle: it tries all orders of commits, and for each step all states that the promise lets it see.
 
-use super::{FRESH, MONOTONIC, Promise, server::text};
+use super::{FRESH, MONOTONIC, Promise, SNAPSHOTS, server::text};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use whitewater_checker::{
@@ -42,9 +42,11 @@ fn goes_on<'a>(promise: Promise, left: &[&'a Operation], placed: &[&'a Operation
         let oldest = placed.iter().rposition(|other| precedes(promise, other, next)).map_or(0, |last| last + 1);
         let (left, placed) = ([&left[..at], &left[at + 1..]].concat(), [placed, &[next]].concat());
         let deletes = next.input.as_array().into_iter().flatten().filter(|step| step[0] == "delete").count();
+        let writes = deletes > 0 || next.input.as_array().into_iter().flatten().any(|step| step[0] == "append");
+        let own_promise = if promise == SNAPSHOTS && writes { FRESH } else { promise };
         let guesses = if next.outcome == Outcome::Info { 1 << deletes } else { 1 };
         (0..guesses).filter_map(|guess| execute(next, guess, states)).any(|(looks, state)| {
-            allows(promise, &looks, oldest, states.len() - 1)
+            allows(own_promise, &looks, oldest, states.len() - 1)
                 && goes_on(promise, &left, &placed, &[states, &[state]].concat())
         })
     })

@@ -1,7 +1,7 @@
 //! Random histories: short ones are compared with brute force, and long ones of correct servers must be valid.
 
 use super::{
-    FRESH, MONOTONIC, Promise, oracle,
+    FRESH, MONOTONIC, Promise, SNAPSHOTS, oracle,
     server::{Level, Load, history},
 };
 use crate::scaled;
@@ -64,7 +64,7 @@ fn rows_are_invalid_exactly_if_brute_force_finds_no_order() {
     let models = Model::ALL.into_iter().filter(|model| !matches!(model, ReadUncommitted | ConsistentView));
     let count = number_from("BRUTE_FORCE_HISTORIES").unwrap_or(scaled(3_200));
     let histories = Vec::from_iter((0..count as u64).map(short_history));
-    for promise in models.map(Promise::Model).chain([FRESH, MONOTONIC]) {
+    for promise in models.map(Promise::Model).chain([FRESH, MONOTONIC, SNAPSHOTS]) {
         let (mut wrong, mut open) = (0, 0);
         for operations in &histories {
             let (result, is_right) = (promise.check(operations), oracle::keeps(promise, operations));
@@ -104,8 +104,8 @@ fn each_level_of_a_server_keeps_its_promises_and_no_stronger_one() {
     let rows: [(Level, &[Promise], &[Promise]); 5] = [
         (Level::Serial, &[model(StrictSerializable), model(Serializable), MONOTONIC], &[]),
         (Level::Snapshot, &[model(StrongSnapshotIsolation), model(SnapshotIsolation)], &[model(Serializable)]),
-        (Level::ReadCommitted, &[MONOTONIC, FRESH], &[model(SnapshotIsolation)]),
-        (Level::SnapshotReads, &[FRESH], &[MONOTONIC]),
+        (Level::ReadCommitted, &[MONOTONIC, FRESH], &[model(SnapshotIsolation), SNAPSHOTS]),
+        (Level::SnapshotReads, &[FRESH, SNAPSHOTS], &[MONOTONIC]),
         (Level::Stale, &[model(ReadCommitted)], &[FRESH]),
     ];
     let transactions = number_from("ROWS_TRANSACTIONS").unwrap_or(1_500);
