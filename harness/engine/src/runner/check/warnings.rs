@@ -13,8 +13,8 @@ use crate::{
 };
 use std::collections::BTreeMap;
 
-/// Refusals explain a low rate if they are one in so many operations, or more.
-const REFUSED_SHARE: usize = 4;
+/// Refusals explain a low rate if clients have spent this share of their time on waits after them, or more.
+const WAITING_SHARE: f64 = 0.25;
 
 /// Returns the warnings about the load, the faults and the machine.
 pub(crate) fn all(facts: &Facts, record: &Record, stats: &Stats) -> Vec<String> {
@@ -44,21 +44,36 @@ pub(crate) fn late_service(
     })
 }
 
+/// Returns the number of refusals with each error, and the share of the clients' time that they have waited after them.
+fn refusals(operations: &[Operation]) -> BTreeMap<&str, (usize, f64)> {
+    let mut refusals = BTreeMap::<&str, (usize, f64)>::new();
+    let (mut last_of_process, mut total) = (BTreeMap::new(), 0.0);
+    for operation in operations {
+        total += operation.end_time.map_or(0, |end| end.saturating_sub(operation.call_time)) as f64;
+        let error = operation.error.as_deref().filter(|error| operation.outcome == Outcome::Fail && *error != MISMATCH);
+        error.inspect(|error| refusals.entry(error).or_default().0 += 1);
+        if let Some((Some(end), error)) = last_of_process.insert(operation.process, (operation.end_time, error)) {
+            let wait = operation.call_time.saturating_sub(end) as f64;
+            total += wait;
+            error.inspect(|error| refusals.entry(error).or_default().1 += wait);
+        }
+    }
+    refusals.values_mut().for_each(|(_, wait)| *wait /= total.max(1.0));
+    refusals
+}
+
 /// Returns a warning if clients completed less than half of the requested operations per second. A client waits after
-/// a refusal, so many refusals are named as the reason.
+/// a refusal, so long waits are named as the reason.
 pub(crate) fn slow(asked: Option<f64>, stats: &Stats, operations: &[Operation]) -> Option<String> {
     let (asked, rate) = (asked.filter(|asked| stats.rate < asked / 2.0)?, stats.rate);
-    let mut errors: BTreeMap<&str, usize> = BTreeMap::new();
-    let failed = operations.iter().filter(|operation| operation.outcome == Outcome::Fail);
-    for error in failed.filter_map(|operation| operation.error.as_deref()).filter(|error| *error != MISMATCH) {
-        *errors.entry(error).or_default() += 1;
-    }
-    let refused: usize = errors.values().sum();
+    let errors = refusals(operations);
+    let refused: usize = errors.values().map(|(count, _)| count).sum();
+    let waiting: f64 = errors.values().map(|(_, share)| share).sum();
     let mut nodes = operations.iter().filter_map(|operation| operation.node.as_ref());
     let has_one_node = nodes.next().is_some_and(|first| nodes.all(|node| node == first));
     let advice = if has_one_node { "" } else { ". If only the leader serves, let the client follow it" };
-    Some(match errors.into_iter().max_by_key(|(_, count)| *count) {
-        Some((error, _)) if refused * REFUSED_SHARE >= operations.len() => format!(
+    Some(match errors.into_iter().max_by_key(|(_, (count, _))| *count) {
+        Some((error, _)) if waiting >= WAITING_SHARE => format!(
             "{} % of the operations were refused, most often with `{error}`. Clients wait after a refusal, and did \
              {rate:.0} operations a second, not {asked}{advice}",
             100 * refused / operations.len()
@@ -143,10 +158,15 @@ mod tests {
     }
 
     #[test]
-    fn many_refusals_are_named_instead_of_the_rate() {
-        let said = |errors: [Option<&str>; 3]| {
-            slow(Some(500.0), &Stats { rate: 90.0, ..Stats::default() }, &errors.map(operation)).expect("a warning")
+    fn long_waits_after_refusals_are_named_instead_of_the_rate() {
+        let with_length = |errors: [Option<&str>; 3], length| {
+            let timed =
+                |(call_time, error)| Operation { call_time, end_time: Some(call_time + length), ..operation(error) };
+            let operations = Vec::from_iter([0, 10, 20].into_iter().zip(errors).map(timed));
+            slow(Some(500.0), &Stats { rate: 90.0, ..Stats::default() }, &operations).expect("a warning")
         };
+        assert!(with_length([Some("conflict"); 3], 9).contains("--rate"), "the operations themselves are slow");
+        let said = |errors| with_length(errors, 1);
         let refused = said([Some("not the leader"), Some("not the leader"), None]);
         assert!(refused.starts_with("66 % of the operations were refused, most often with `not the leader`"));
         assert!(!refused.contains("--rate") && said([Some(MISMATCH), Some(MISMATCH), None]).contains("--rate"));
