@@ -37,7 +37,9 @@ fn errors_of_probes(system: &str, left_out: &[&str]) -> BTreeSet<String> {
     let test = whitewater_plan::test(&Options::parse(system).expect("options")).expect("a test");
     let offered = system_file::profile(&test).expect("a profile").features;
     let mut runs = Vec::<Vec<String>>::new();
-    for name in offered.iter().filter(|it| !left_out.contains(&it.name)).map(|it| vec![it.name.to_owned()]) {
+    for name in
+        offered.iter().filter(|it| !it.is_alone() && !left_out.contains(&it.name)).map(|it| vec![it.name.to_owned()])
+    {
         match runs.iter_mut().find(|others| features::named(&offered, &[&others[..], &name].concat()).is_ok()) {
             Some(others) => others.extend(name),
             None => runs.push(name),
@@ -306,5 +308,61 @@ fn a_wrong_password_is_a_mistake_of_the_user() {
         let output = run(&format!("test {system} {load} {PATIENT}"), out.path());
         assert_exit(&output, code);
         assert_eq!(stderr(&output).contains("clients cannot log in"), code != 0);
+    }
+}
+
+const CASES: &str = "--features interleavings --nemesis none --rate 20 --concurrency 1";
+
+/// Runs interleavings on a PostgreSQL whose updates of these tables run this code, until the first violation.
+fn first_failed_case(variant: &str, tables: &str, body: &str, out: &Path) -> Value {
+    let sql = format!(
+        "CREATE SEQUENCE numbers; \
+         CREATE FUNCTION harm() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN {body}; RETURN new; END $$; \
+         CREATE FUNCTION attach() RETURNS event_trigger LANGUAGE plpgsql AS $$ DECLARE name text; BEGIN \
+           FOR name IN SELECT object_identity FROM pg_event_trigger_ddl_commands() \
+             WHERE object_type = 'table' AND object_identity ~ 'ww_{tables}$' LOOP \
+           EXECUTE 'CREATE TRIGGER harm BEFORE UPDATE ON ' || name || ' FOR EACH ROW EXECUTE FUNCTION harm()'; END LOOP; END $$; \
+         CREATE EVENT TRIGGER attach ON ddl_command_end WHEN TAG IN ('CREATE TABLE') EXECUTE FUNCTION attach()"
+    );
+    let setup = format!("[cluster]\nsetup = ['psql', '--host=n1', '--username=postgres', '--command', \"{sql}\"]");
+    let system = changed("postgres", out, |text| format!("{text}{setup}"));
+    let load = format!("--variant {variant} {CASES} --time-limit 5m --fail-fast");
+    assert_exit(&run_once(&format!("test {system} {load} {PATIENT}"), out), 1);
+    results(&latest(out))["checkers"]["integrity"]["violations"][0].clone()
+}
+
+#[test]
+#[ignore = "needs a sandbox and PostgreSQL"]
+fn each_kind_of_failed_interleaving_is_reduced_to_one_update() {
+    for (variant, tables, body, property) in [
+        ("read-committed", "[tu][0-9]*[13579]", "RETURN NULL", "Twins Agree"),
+        ("serializable", "[tu][0-9]+", "new.b = nextval('numbers')", "Serial Order"),
+        ("repeatable-read", "[tu][0-9]+", "RAISE internal_error", "No Internal Error"),
+        ("read-committed", "[tu][0-9]+", "PERFORM pg_terminate_backend(pg_backend_pid())", "No Crash"),
+    ] {
+        let out = folder();
+        let violation = first_failed_case(variant, tables, body, out.path());
+        assert_eq!(violation["property"], property, "{violation:#}");
+        let cases = RunDir::new(latest(out.path())).cases();
+        let spec = fs::read_to_string(cases.join("1.spec")).expect("a spec");
+        let updates = spec.lines().filter(|line| line.starts_with("step") && line.contains(" SET "));
+        assert_eq!(updates.count(), 1, "{spec}");
+    }
+}
+
+#[test]
+#[ignore = "needs a sandbox and PostgreSQL"]
+fn a_statement_that_computes_forever_hangs() {
+    let violation = first_failed_case("read-committed", "[tu][0-9]+", "LOOP END LOOP", folder().path());
+    assert_eq!(violation["property"], "No Hang");
+}
+
+#[test]
+#[ignore = "needs the simulator and MariaDB"]
+fn the_interleavings_of_mariadb_are_valid() {
+    for variant in ["serializable", "read-committed"] {
+        let out = folder();
+        simulate(&format!("test --system mysql --variant {variant} {CASES} --time-limit 3s --seed 1"), out.path(), 0);
+        assert!(count_of("feature `interleavings`", &results(&latest(out.path()))) > 10);
     }
 }

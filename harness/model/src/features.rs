@@ -29,14 +29,20 @@ impl Feature {
         self.not_with.iter().any(|name| name == other.name) || other.not_with.iter().any(|name| name == self.name)
     }
 
+    /// Returns whether no run draws it. A search gives it trials of its own.
+    pub fn is_alone(&self) -> bool {
+        *self.group.per_run.end() == 0
+    }
+
     pub fn can_be_drawn_with(&self, other: &Feature) -> bool {
-        !self.excludes(other) && (self.group != other.group || *self.group.per_run.end() > 1)
+        !(self.excludes(other) || self.is_alone() || other.is_alone())
+            && (self.group != other.group || *self.group.per_run.end() > 1)
     }
 }
 
 /// Returns the names of some of these features, in alphabetical order.
 pub fn draw(offered: &[Feature], rng: &mut Xoshiro256PlusPlus) -> Vec<String> {
-    let mut shuffled = Vec::from_iter(offered);
+    let mut shuffled = Vec::from_iter(offered.iter().filter(|feature| !feature.is_alone()));
     shuffled.shuffle(rng);
     let mut places = BTreeMap::new();
     let mut drawn = Vec::<&Feature>::new();

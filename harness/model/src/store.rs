@@ -67,7 +67,12 @@ impl RunDir {
     pub fn statements(&self) -> PathBuf {
         self.0.join("statements.tsv")
     }
-    /// Returns the path of those of them that prove the violations.
+    /// Returns the folder for the failed interleavings, as files that run without Whitewater.
+    #[doc(hidden)]
+    pub fn cases(&self) -> PathBuf {
+        self.0.join("cases")
+    }
+    /// Returns the path of those statements that prove the violations.
     #[doc(hidden)]
     pub fn proof(&self) -> PathBuf {
         self.0.join("proof.txt")

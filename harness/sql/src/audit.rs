@@ -104,6 +104,7 @@ async fn begin(session: &mut Session) -> Result<(), Error> {
     session.begin_unit(Sender::Audit, session.database.patience);
     let begin = fill_with(&session.statements().begin, &[("level", &LEVEL.keywords())]);
     session.query(&begin).await?;
+    session.stay_at_primary().await?;
     // A pooler may give each transaction another session of the server.
     session.query_all(&session.settings.clone()).await
 }

@@ -6,7 +6,7 @@ use std::{collections::BTreeMap, sync::LazyLock};
 use whitewater_model::features::{Feature, Group};
 
 /// The groups, each with the number of its features in a run. Features hide each other's bugs, so a run has few.
-const GROUPS: [Group; 10] = [
+const GROUPS: [Group; 11] = [
     Group { name: "append", per_run: 1..=2 },
     Group { name: "read", per_run: 0..=1 },
     Group { name: "presence", per_run: 0..=2 },
@@ -17,6 +17,7 @@ const GROUPS: [Group; 10] = [
     Group { name: "keys", per_run: 0..=1 },
     Group { name: "batch", per_run: 0..=2 },
     Group { name: "maintenance", per_run: 0..=3 },
+    Group { name: "cases", per_run: 0..=0 },
 ];
 
 pub(crate) struct Catalog {
@@ -36,6 +37,8 @@ pub(crate) struct Statements {
     pub session: Vec<String>,
     pub begin: String,
     pub is_read_only: String,
+    /// Changes nothing, but fails at each replica. MySQL has none, because its administrators may write at a replica.
+    pub empty_write: Option<String>,
     pub allow_writes: Vec<String>,
     /// Lists the prepared transactions, with the name in the last column.
     pub list_prepared: String,
@@ -80,6 +83,8 @@ pub(crate) struct Entry {
     pub wrap: Option<Vec<String>>,
     pub frame: Option<Frame>,
     pub has_pauses: bool,
+    /// Whether [`crate::interleaving`] runs beside the clients. It needs sessions of its own at a single server.
+    pub has_cases: bool,
 
     /// The statements of one job of maintenance, and those that remove the remains of the last one and may fail.
     pub job: Option<Vec<String>>,

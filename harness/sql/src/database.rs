@@ -5,6 +5,7 @@ use crate::{
     catalog::{Catalog, Entry, Statements},
     client::SqlClient,
     error::Error,
+    interleaving::Explorer,
     journal::Journal,
     maintenance,
     selection::Selection,
@@ -50,8 +51,9 @@ pub struct Settings {
 
 impl Settings {
     /// Returns the features that keep their meaning under these settings.
-    pub fn features(&self) -> Vec<Feature> {
+    pub fn features(&self, nodes: usize) -> Vec<Feature> {
         let entries = Catalog::of(self.dialect).optional.iter().filter(|entry| !entry.not_at.contains(&self.isolation));
+        let entries = entries.filter(|entry| !entry.has_cases || nodes == 1);
         entries.filter(|entry| !entry.changes_columns || self.subscribe.is_none()).map(Entry::feature).collect()
     }
 
@@ -72,6 +74,7 @@ pub struct Server {
 
 pub struct Database {
     pub(crate) settings: Settings,
+    pub(crate) run: RunDir,
     pub(crate) seed: u64,
     pub(crate) is_simulated: bool,
     pub(crate) has_rate: bool,
@@ -94,6 +97,7 @@ pub struct Database {
     /// The highest ID of a key of the workload that a client has used.
     pub(crate) highest_id: AtomicU64,
     units: AtomicU64,
+    explorer: tokio::sync::Mutex<Explorer>,
     journal: Mutex<Journal>,
 }
 
@@ -101,6 +105,7 @@ impl Database {
     pub fn new(settings: Settings, test: &RunSpec, run: &RunDir, patience: Duration) -> Database {
         let has_clients = |node: &String| test.role_of(node).is_none_or(|role| role.has_clients);
         Database {
+            run: run.clone(),
             seed: test.seed,
             is_simulated: test.deterministic,
             has_rate: test.rate.is_some(),
@@ -116,6 +121,7 @@ impl Database {
             committing: Mutex::default(),
             highest_id: AtomicU64::new(0),
             units: AtomicU64::new(0),
+            explorer: Default::default(),
             journal: Mutex::new(Journal { file: run.statements(), ..Journal::default() }),
             settings,
         }
@@ -215,7 +221,14 @@ impl Auditor for Database {
     fn accompany_load(self: Arc<Self>, start: Instant) -> BoxFuture<'static, !> {
         self.journal().start = Some(start);
         self.is_under_load.store(true, Relaxed);
-        Box::pin(async move { maintenance::run(&self).await })
+        Box::pin(async move {
+            let has_cases = self.selection().0.iter().any(|entry| entry.has_cases);
+            tokio::select! {
+                biased;
+                never = maintenance::run(&self) => never,
+                never = async { self.explorer.lock().await.run(&self).await }, if has_cases => never,
+            }
+        })
     }
 
     fn accompany_recovery(self: Arc<Self>) -> BoxFuture<'static, !> {
@@ -224,7 +237,11 @@ impl Auditor for Database {
     }
 
     fn audit_finally(self: Arc<Self>, nodes: Vec<String>) -> BoxFuture<'static, Result<(), String>> {
-        Box::pin(async move { audit::finally(&self, &nodes).await })
+        Box::pin(async move {
+            let audited = audit::finally(&self, &nodes).await;
+            self.explorer.lock().await.finish(&self).await;
+            audited
+        })
     }
 
     fn replicas(self: Arc<Self>) -> BoxFuture<'static, Vec<String>> {

@@ -19,6 +19,9 @@ pub(crate) enum Error {
     RolledBack,
     #[error("the server does not use the index {0} for `{1}`")]
     UnusedIndex(String, String),
+    /// The server lacks something that interleavings need.
+    #[error("{0}")]
+    Unfit(&'static str),
     /// The client gives up the transaction.
     #[error("the client rolled back: {0}")]
     Abandoned(&'static str),
@@ -75,12 +78,22 @@ impl Error {
         if let Error::Server { class, .. } = self { Some(*class) } else { None }
     }
 
+    /// Returns whether the server lacks this table. PostgreSQL has the same code for any relation, an index included.
+    pub fn lacks_table(&self, name: &str) -> bool {
+        let Error::Server { class: Class::MissingTable, message, .. } = self else { return false };
+        message.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_').any(|word| word == name)
+    }
+
     pub fn is_denial(&self) -> bool {
         matches!(self, Error::Login(_) | Error::Server { class: Class::Denied, .. })
     }
 
+    pub fn is_outage(&self) -> bool {
+        matches!(self, Error::Io(_) | Error::Server { class: Class::Unavailable, .. })
+    }
+
     pub fn ends_session(&self) -> bool {
-        matches!(self, Error::Io(_) | Error::Timeout | Error::Server { class: Class::Unavailable, .. })
+        self.is_outage() || matches!(self, Error::Timeout)
     }
 
     /// Returns the error of a transaction that has failed for certain, because its client never asks for a commit.
@@ -105,6 +118,18 @@ impl Error {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_missing_index_is_no_missing_table() {
+        let lacks_table = |message: &str| {
+            Error::Server { class: Class::MissingTable, code: String::new(), message: message.to_owned() }
+                .lacks_table("ww_lists")
+        };
+        assert!(
+            lacks_table("Table 'test.ww_lists' doesn't exist") && lacks_table("Relation »ww_lists« existiert nicht")
+        );
+        assert!(!lacks_table("relation \"ww_lists_pkey\" does not exist"));
+    }
 
     #[test]
     fn only_a_documented_rollback_is_a_failed_commit() {

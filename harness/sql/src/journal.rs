@@ -1,6 +1,6 @@
 //! The record of a database in a run: its statements, its damage, and the use of each feature.
 
-use crate::{catalog::Entry, error::Error, step::Action};
+use crate::{catalog::Entry, error::Error, interleaving::Tally, step::Action};
 use serde_json::Value;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -13,13 +13,15 @@ use std::{
 use whitewater_engine::system::{Audit, Damage};
 use whitewater_model::{
     checker::{Situation, SituationKind},
-    store::Statement,
+    store::{Sender, Statement},
     verdict::{Gap, GapKind, Topic},
 };
 
 const BUFFER_BYTES: usize = 64 << 10;
 /// Fewer refusals in a row may all be conflicts with other clients.
 const REFUSALS_MIN: u64 = 30;
+/// Clients soon leave a row, so they seldom read an older element.
+const APPENDS_MAX: usize = 100_000;
 
 #[derive(Default)]
 pub(crate) struct Journal {
@@ -34,6 +36,11 @@ pub(crate) struct Journal {
     /// The kinds of steps that have worked under the load, and the number of refusals of each with the last error.
     pub working_steps: BTreeSet<&'static str>,
     pub refused_steps: BTreeMap<&'static str, (u64, String)>,
+    /// The error of each setting that the server has refused.
+    pub refused_settings: BTreeMap<&'static str, String>,
+    /// The sender and the unit of each recent element.
+    pub appends: BTreeMap<u64, (Sender, u64)>,
+    pub cases: Tally,
     pub has_unchecked_batches: bool,
     pub interrupted_jobs: u64,
     /// The transactions that replicas have answered; `None` if there is no replica.
@@ -60,6 +67,13 @@ impl Journal {
                 let (count, last) = self.refused_steps.entry(action.noun()).or_default();
                 (*count, *last) = (*count + 1, error.to_string());
             }
+        }
+    }
+
+    pub fn note_append(&mut self, element: u64, writer: (Sender, u64)) {
+        self.appends.insert(element, writer);
+        if self.appends.len() > APPENDS_MAX {
+            self.appends.pop_first();
         }
     }
 
@@ -101,13 +115,17 @@ impl Journal {
     /// Returns the audit of a run with these entries.
     pub fn summed_up(&self, entries: &[&'static Entry]) -> Audit {
         let mut audit = self.audit.clone();
+        if self.start.is_some() && entries.iter().any(|entry| entry.has_cases) {
+            self.cases.add_to(&mut audit);
+        }
         let mut add = |name: &str, summary: &str, count| {
             audit.situations.push(Situation { name: name.to_owned(), summary: summary.to_owned(), count });
         };
-        for Entry { name, summary, .. } in entries.iter().filter(|entry| !entry.is_plain()) {
-            let uses = self.uses.get(name.as_str()).copied().unwrap_or(0);
+        for Entry { name, summary, has_cases, .. } in entries.iter().filter(|entry| !entry.is_plain()) {
+            let uses =
+                if *has_cases { self.cases.judged() } else { self.uses.get(name.as_str()).copied().unwrap_or(0) };
             add(&SituationKind::Feature(name).name(), summary, uses);
-            if uses == 0 && self.start.is_some() {
+            if uses == 0 && !has_cases && self.start.is_some() {
                 let cause = self
                     .errors
                     .get(name.as_str())
@@ -119,6 +137,11 @@ impl Journal {
         {
             let sentence = format!("no {kind} succeeded ({count} refused), so none was tested: {error}");
             audit.gaps.push(Gap::remark(GapKind::Operations, sentence, *count >= REFUSALS_MIN));
+        }
+        for (setting, error) in &self.refused_settings {
+            let sentence =
+                format!("clients may stall without `{setting}`, so set that at the server; they got {error}");
+            audit.gaps.push(Gap::remark(GapKind::Operations, sentence, false));
         }
         if self.has_unchecked_batches {
             let sentence =

@@ -4,6 +4,8 @@
 //! the schema of that table, the forms of the statements, and the maintenance beside them. All forms of a step have the same
 //! meaning, so the checkers know no SQL. The files in `features/` have all statements.
 //!
+//! The feature `interleavings` also tries any SQL, from the files in `grammars/`, on tables of its own.
+//!
 //! This crate may change with every version. Other projects use the crate `harness`.
 
 mod audit;
@@ -12,6 +14,7 @@ mod client;
 mod database;
 mod dialect;
 mod error;
+mod interleaving;
 mod journal;
 mod maintenance;
 mod selection;

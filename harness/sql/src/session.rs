@@ -19,8 +19,10 @@ pub(crate) struct Session {
     pub database: Arc<Database>,
     pub node: String,
     pub level: Isolation,
-    /// Whether the server has said that it is read-only.
+    /// Whether the server is read-only.
     pub is_replica: bool,
+    /// Whether it is a proxy that sends reads to a replica, and writes to a primary.
+    splits_reads: bool,
     /// The settings that the server has accepted.
     pub settings: Vec<String>,
     /// The last statement that has failed.
@@ -50,6 +52,7 @@ impl Session {
             node: node.to_owned(),
             level,
             is_replica: false,
+            splits_reads: false,
             settings: Vec::new(),
             failed: String::new(),
             row: None,
@@ -64,17 +67,39 @@ impl Session {
         }
         for entry in &database.selection().0 {
             for setting in &entry.settings {
-                if session.try_query(setting).await?.is_some() {
-                    session.settings.push(setting.clone());
+                match session.query(setting).await {
+                    Ok(_) => session.settings.push(setting.clone()),
+                    Err(error) if error.ends_session() => return Err(error),
+                    Err(error) => _ = database.journal().refused_settings.insert(setting, error.to_string()),
                 }
             }
         }
         session.sender = Sender::Other;
-        let answer = session.try_query(&session.statements().is_read_only).await?.unwrap_or_default();
-        session.is_replica =
-            answer.first_value().is_some_and(|it| !["0", "off", "false"].contains(&&*it.to_lowercase()));
+        session.learn_role().await?;
         database.note_role(node, session.is_replica);
         Ok(session)
+    }
+
+    async fn learn_role(&mut self) -> Result<(), Error> {
+        let answer = self.try_query(&self.statements().is_read_only).await?.unwrap_or_default();
+        let is_read_only = answer.first_value().is_some_and(|it| !["0", "off", "false"].contains(&&*it.to_lowercase()));
+        if let (true, Some(write)) = (is_read_only, &self.statements().empty_write) {
+            match self.send(write).await {
+                Ok(_) => self.splits_reads = true,
+                Err(Error::Server { .. }) => {}
+                Err(error) => return Err(error),
+            }
+        }
+        self.is_replica = is_read_only && !self.splits_reads;
+        Ok(())
+    }
+
+    /// Lets the rest of a transaction see each commit. A proxy stays at the primary once a transaction has written.
+    pub async fn stay_at_primary(&mut self) -> Result<(), Error> {
+        if let (true, Some(write)) = (self.splits_reads, &self.statements().empty_write) {
+            self.query(write).await?;
+        }
+        Ok(())
     }
 
     pub fn statements(&self) -> &'static Statements {
@@ -96,13 +121,28 @@ impl Session {
     }
 
     pub async fn query(&mut self, sql: &str) -> Result<Reply, Error> {
+        let result = self.send(sql).await;
+        if let Err(error) = &result {
+            self.examine(sql, error);
+        }
+        result
+    }
+
+    /// Leaves an error to the caller.
+    async fn send(&mut self, sql: &str) -> Result<Reply, Error> {
         let connection = self.connection.as_mut().ok_or(Error::Io(std::io::ErrorKind::NotConnected.into()))?;
         let sent = Instant::now();
         let result = timeout_at(self.deadline, connection.query(sql)).await.unwrap_or(Err(Error::Timeout));
+        let mut answer = result.as_ref().map_or_else(Error::to_string, Reply::to_string);
+        let warning = match connection.warning.take() {
+            Some(Error::Server { code, message, .. }) => Some(format!("WARNING {code}: {message}")),
+            _ => None,
+        };
+        answer.extend(warning.iter().map(|warning| format!("; {warning}")));
         self.row = self.row.filter(|_| result.is_ok());
-        self.record(sql, sent, &result.as_ref().map_or_else(Error::to_string, Reply::to_string));
-        if let Err(error) = &result {
-            self.examine(sql, error);
+        self.record(sql, sent, &answer);
+        if let Some(warning) = warning.filter(|_| self.database.is_prepared()) {
+            self.accuse_of_corruption(sql, &warning);
         }
         result
     }
@@ -142,19 +182,48 @@ impl Session {
         if error.ends_session() {
             self.close();
         }
-        let (property, excuse, claim) = match error.class() {
-            _ if !self.database.is_prepared() => return,
-            Some(Class::Corruption) => ("No Corruption", Excuse::DiskError, "reported corruption"),
+        match error.class() {
+            _ if !self.database.is_prepared() => {}
+            Some(Class::Corruption) => self.accuse_of_corruption(sql, &error.to_string()),
             // After a restart, a replica may be at any earlier point of its log.
-            Some(Class::MissingTable) if !self.is_replica => {
-                ("Table Exists", Excuse::LostCommits, "has lost the table")
+            _ if error.lacks_table("ww_lists") && !self.is_replica && !self.splits_reads => {
+                let claim = format!("has lost the table: {error}");
+                self.accuse("Table Exists", Excuse::LostCommits, &claim, vec![format!("The statement was `{sql}`.")]);
             }
             Some(Class::Internal) => {
-                return self.database.journal().add_gap(Topic::InternalError, &format!("{}: {error}", self.node));
+                self.database.journal().add_gap(Topic::InternalError, &format!("{}: {error}", self.node));
             }
-            _ => return,
-        };
-        self.accuse(property, excuse, &format!("{claim}: {error}"), vec![format!("The statement was `{sql}`.")]);
+            _ => {}
+        }
+    }
+
+    fn accuse_of_corruption(&self, sql: &str, said: &str) {
+        let explanation = vec![format!("The statement was `{sql}`.")];
+        self.accuse("No Corruption", Excuse::DiskError, &format!("reported corruption: {said}"), explanation);
+    }
+
+    /// Notes that the present transaction appends this element.
+    pub fn note_append(&self, element: u64) {
+        self.database.journal().note_append(element, (self.sender, self.unit));
+    }
+
+    /// Adds a comment to the transaction that has appended an element. It has the time of the last answer, so the proof of
+    /// damage in that answer shows the transaction.
+    pub fn point_to_writer(&self, element: u64) {
+        let mut journal = self.database.journal();
+        let Some(&(sender, unit)) = journal.appends.get(&element) else { return };
+        let (sql, time) = (format!("-- the wrong answer has its element {element}"), self.answered_ns);
+        let node = &self.node;
+        journal.add(&Statement {
+            sender,
+            unit,
+            sent_ns: time,
+            answered_ns: time,
+            node,
+            sql: &sql,
+            answer: "",
+            row: None,
+        });
     }
 
     /// Records damage that the last answer shows. `claim` follows the name of the node.
@@ -173,6 +242,8 @@ impl Session {
     ) {
         let (node, time) = (self.node.clone(), self.answered_ns);
         let summary = format!("{node} {claim}");
-        self.database.journal().add_damage(part, Damage { property, excuse, node, time, summary, explanation });
+        self.database
+            .journal()
+            .add_damage(part, Damage { property, excuse, node, time, summary, explanation, constructs: None });
     }
 }

@@ -31,7 +31,8 @@ pub(crate) async fn prepare(database: &Arc<Database>) -> io::Result<()> {
     if database.supported.get().is_none() {
         let selection = create_supported(database).await?;
         // These entries have no statement whose successes could be counted.
-        let is_passive = |entry: &&Entry| !has_form(entry) && entry.job.is_none() && entry.batch.is_none();
+        let is_passive =
+            |entry: &&Entry| !has_form(entry) && entry.job.is_none() && entry.batch.is_none() && !entry.has_cases;
         database.journal().count(&Vec::from_iter(selection.0.iter().copied().filter(is_passive)));
         database.supported.get_or_init(|| selection);
     }

@@ -83,6 +83,9 @@ impl Execution<'_> {
     /// Returns the third value of the completed step.
     pub async fn run(&self, session: &mut Session) -> Result<Value, Error> {
         let Step { action, keys } = self.step;
+        if let Action::Append(element) = action {
+            session.note_append(*element);
+        }
         let mut reply = Reply::default();
         for statement in &self.form.first {
             reply = session.query(&self.fill(statement, &[])).await?;
@@ -172,6 +175,7 @@ fn checked_rows(session: &Session, reply: &Reply) -> Result<Vec<Row>, Error> {
         let (property, claim) = match Row::parse(values) {
             None => ("Whole Rows", "returned a row that no client has written"),
             Some(row) if rows.iter().any(|other| other.id == row.id) => {
+                point_to_writers(session, reply, row.id);
                 ("Unique Keys", "returned two rows for one primary key")
             }
             Some(row) => {
@@ -188,6 +192,16 @@ fn checked_rows(session: &Session, reply: &Reply) -> Result<Vec<Row>, Error> {
         return Err(Error::Abandoned("the answer is impossible"));
     }
     Ok(rows)
+}
+
+/// Points to one writer of each version of a row: that of an element which no other version has, or else of its last one.
+fn point_to_writers(session: &Session, reply: &Reply, id: u64) {
+    let versions =
+        Vec::from_iter(reply.rows().iter().filter_map(|values| Row::parse(values)).filter(|row| row.id == id));
+    let is_unique = |element: &&u64| versions.iter().filter(|row| row.list.contains(element)).count() == 1;
+    for Row { list, .. } in &versions {
+        list.iter().find(is_unique).or(list.last()).inspect(|element| session.point_to_writer(**element));
+    }
 }
 
 #[cfg(test)]

@@ -44,6 +44,9 @@ impl Transaction<'_> {
 
     async fn run_steps(&mut self, frame: &Frame, steps: &[Step<'_>]) -> Result<Vec<Value>, Error> {
         self.send(&frame.begin).await?;
+        if frame.writes != Some(false) && !self.session.database.is_under_load.load(Relaxed) {
+            self.session.stay_at_primary().await?;
+        }
         let may_lock = !self.session.is_replica && frame.writes != Some(false);
         let mut results = Vec::new();
         for step in steps {

@@ -86,7 +86,8 @@ impl<'a> Units<'a> {
                 let row = key.strip_prefix('k').and_then(|id| id.parse().ok());
                 (Vec::from_iter(operations), row.filter(|_| order.edges.len() < 2))
             }
-            _ if checker == INTEGRITY => (Vec::new(), None),
+            // A reduced case has no time, and its explanation has its statements.
+            _ if checker == INTEGRITY && violation.time.is_some() => (Vec::new(), None),
             _ => return None,
         };
         let since = awaited.iter().map(|operation| operation.start).min().unwrap_or(0);
@@ -243,6 +244,10 @@ impl<'a> Proof<'a> {
     /// Returns the paragraphs of a line. The first names its session if that shares its column.
     pub fn paragraphs(&self, line: &Line) -> Vec<String> {
         let name = (self.sessions.len() > COLUMNS_MAX).then(|| format!("[{}]", self.sessions[line.session]));
+        // A comment of the client has no answer.
+        if line.answer.as_deref() == Some("") {
+            return name.into_iter().chain(line.sql.clone()).collect();
+        }
         let sql = line.sql.as_ref().map(|sql| format!("{sql};"));
         name.into_iter().chain(sql).chain(line.answer.as_ref().map(|answer| format!("-- {answer}"))).collect()
     }

@@ -40,6 +40,8 @@ pub struct Damage {
     pub time: u64,
     pub summary: String,
     pub explanation: Vec<String>,
+    /// Set if a reduced case shows it by itself, at any time. These words tell its bug from others with the same property.
+    pub constructs: Option<Vec<String>>,
 }
 
 /// The circumstances in which a correct system may have some damage. A damaged file excuses any.
@@ -49,4 +51,5 @@ pub enum Excuse {
     DiskError,
     /// Any fault, if the system promises no durability.
     LostCommits,
+    AnyFault,
 }

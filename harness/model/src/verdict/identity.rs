@@ -3,7 +3,7 @@
 mod last_line;
 pub(super) mod notation;
 
-use super::{LOGS, OWN_CHECK, Shortfall};
+use super::{INTEGRITY, LOGS, OWN_CHECK, Shortfall};
 use crate::{
     checker::{
         Violation, assertions, judge::is_gate, objects::WrongAnswer, property::Property, raft_messages, raft_safety,
@@ -17,7 +17,7 @@ use crate::{
 pub(super) use last_line::says_less;
 use notation::{
     CommandFailure, SIGNAL, STATEMENT, after_line, before_brackets, is_short_form, lacks_cause, quoted_in,
-    split_at_line, with_answer, without_label, without_lines, without_text,
+    split_at_line, split_case, with_answer, with_constructs, without_label, without_lines, without_text,
 };
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -124,6 +124,21 @@ impl Identity {
         Identity::Property { checker: HEALTH.to_owned(), property }
     }
 
+    /// Returns the identity of a reduced case of SQL, which still has these constructs.
+    #[doc(hidden)]
+    pub fn of_case(property: &str, constructs: &[String]) -> Identity {
+        Identity::Property { checker: INTEGRITY.to_owned(), property: with_constructs(property, constructs) }
+    }
+
+    /// Returns the property and the constructs of a reduced case.
+    #[doc(hidden)]
+    pub fn case(&self) -> Option<(&str, BTreeSet<&str>)> {
+        match self {
+            Identity::Property { checker, property } if checker == INTEGRITY => split_case(property),
+            _ => None,
+        }
+    }
+
     pub fn of_own_check(messages: &[String]) -> Identity {
         let messages = BTreeSet::from_iter(messages.iter().map(|line| masked(line)));
         Identity::OwnCheck { message: Vec::from_iter(messages).join("; ") }
@@ -182,9 +197,15 @@ impl Identity {
 
     /// Returns whether `other` may come from the same bug as this identity, in whose texts `*` stands for any text. A
     /// crash also covers one with more frames. A lost or a stale answer covers one that may be either. Two commands
-    /// with the same telling message have met the same bug.
+    /// with the same telling message have met the same bug. A case covers one with further constructs.
     pub fn covers(&self, other: &Identity) -> bool {
         use Identity::{Crash, ForbiddenLine, OwnCheck, Property};
+        if let (Some((property, needed)), Some((violated, constructs))) = (self.case(), other.case())
+            && property == violated
+            && needed.is_subset(&constructs)
+        {
+            return true;
+        }
         match (self, other) {
             (Crash { message, frames, status }, Crash { message: said, frames: found, status: ended }) => {
                 let has_frames =

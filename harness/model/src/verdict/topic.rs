@@ -54,6 +54,7 @@ pub enum Topic {
     OneTemplate { templates: Vec<String> },
     FailedFeature { feature: String },
     InternalError,
+    UnrepeatedCases,
     ExcusedDamage,
     LastAudit,
     UnreadReplicas,
@@ -171,6 +172,7 @@ impl fmt::Display for Topic {
             }
             Topic::HealthAfterDamage => "a service stayed unhealthy, which damage that was not undone may explain",
             Topic::FailedFeature { feature } => &format!("the feature {feature} was not tested"),
+            Topic::UnrepeatedCases => "some interleavings failed only once, and not on new tables, which proves no bug",
             Topic::InternalError => "the server reported an internal error, which proves no damage",
             Topic::ExcusedDamage => "damage to the table does not count, because a fault may explain it",
             Topic::LastAudit => "the table and its indexes were not audited after the faults",

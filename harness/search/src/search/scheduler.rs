@@ -78,7 +78,8 @@ impl Scheduler {
         for (turn, at) in order.iter().enumerate() {
             let slot = &mut self.slots[*at];
             let Some(mut trial) = slot.source.propose(draw, &mut self.corpus)? else { continue };
-            if trial.prefix_ns.is_none() && draw.space.has_features() && draw.space.is_free("features") {
+            let needs_features = trial.prefix_ns.is_none() && !slot.source.chooses_features();
+            if needs_features && draw.space.has_features() && draw.space.is_free("features") {
                 trial.test.features = draw.state.choose_features(draw.space, draw.seed, !trial.faults.is_empty());
             }
             equip(&mut trial.test, &trial.faults);

@@ -25,7 +25,7 @@ pub struct Login {
     pub database: String,
 }
 
-#[derive(Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Reply {
     /// `None` if the statement has no result set.
     pub rows: Option<Vec<Vec<String>>>,
@@ -75,6 +75,8 @@ fn write_value(f: &mut fmt::Formatter<'_>, value: &str) -> fmt::Result {
 pub(crate) struct Connection {
     dialect: Dialect,
     socket: Socket,
+    /// A warning of the last statement that tells of corruption. The statement may have succeeded.
+    pub warning: Option<Error>,
 }
 
 impl Connection {
@@ -84,14 +86,26 @@ impl Connection {
             Dialect::Postgres => postgres::log_in(&mut socket, login).await?,
             Dialect::Mysql => mysql::log_in(&mut socket, login).await?,
         }
-        Ok(Connection { dialect, socket })
+        Ok(Connection { dialect, socket, warning: None })
     }
 
     pub async fn query(&mut self, sql: &str) -> Result<Reply, Error> {
         match self.dialect {
-            Dialect::Postgres => postgres::query(&mut self.socket, sql).await,
+            Dialect::Postgres => postgres::query(&mut self.socket, sql, &mut self.warning).await,
             Dialect::Mysql => mysql::query(&mut self.socket, sql).await,
         }
+    }
+
+    /// Returns the first error, or else the last reply. PostgreSQL gets all statements in one message.
+    pub async fn query_all(&mut self, statements: &[String]) -> Result<Reply, Error> {
+        if self.dialect == Dialect::Postgres {
+            return self.query(&statements.join("; ")).await;
+        }
+        let mut reply = Reply::default();
+        for statement in statements {
+            reply = self.query(statement).await?;
+        }
+        Ok(reply)
     }
 
     pub fn is_quiet(&self) -> bool {

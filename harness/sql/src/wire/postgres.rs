@@ -10,7 +10,7 @@ use postgres_protocol::{
         sasl::{ChannelBinding, SCRAM_SHA_256, ScramSha256},
     },
     message::{
-        backend::{DataRowBody, ErrorResponseBody, Header, Message},
+        backend::{DataRowBody, ErrorFields, Header, Message},
         frontend,
     },
 };
@@ -26,7 +26,7 @@ pub(super) async fn log_in(socket: &mut Socket, Login { user, password, database
         socket.stream.write_all(&request.split()).await?;
         match (next(socket).await?, &mut scram) {
             (Message::ReadyForQuery(_), _) => return Ok(()),
-            (Message::ErrorResponse(body), _) => return Err(error(&body)?),
+            (Message::ErrorResponse(body), _) => return Err(error(body.fields())?),
             (Message::AuthenticationCleartextPassword, _) => frontend::password_message(password, &mut request)?,
             (Message::AuthenticationMd5Password(body), _) => {
                 let hash = md5_hash(user.as_bytes(), password, body.salt());
@@ -49,7 +49,7 @@ pub(super) async fn log_in(socket: &mut Socket, Login { user, password, database
     }
 }
 
-pub(super) async fn query(socket: &mut Socket, sql: &str) -> Result<Reply, Error> {
+pub(super) async fn query(socket: &mut Socket, sql: &str, warning: &mut Option<Error>) -> Result<Reply, Error> {
     let mut request = BytesMut::new();
     frontend::query(sql, &mut request)?;
     socket.stream.write_all(&request).await?;
@@ -65,7 +65,13 @@ pub(super) async fn query(socket: &mut Socket, sql: &str) -> Result<Reply, Error
             Ok(Message::CommandComplete(body)) => {
                 reply.count = body.tag()?.rsplit(' ').next().and_then(|count| count.parse().ok());
             }
-            Ok(Message::ErrorResponse(body)) => failure = Some(error(&body)?),
+            Ok(Message::ErrorResponse(body)) => failure = Some(error(body.fields())?),
+            Ok(Message::NoticeResponse(body)) => {
+                let notice = error(body.fields())?;
+                if notice.class() == Some(Class::Corruption) {
+                    warning.get_or_insert(notice);
+                }
+            }
             Ok(Message::ReadyForQuery(_)) => return failure.map_or(Ok(reply), Err),
             Ok(_) => {}
             // The server closes the connection after a fatal error.
@@ -92,11 +98,14 @@ fn row(body: &DataRowBody) -> io::Result<Vec<String>> {
     body.ranges().map(|range| Ok(range.map_or_else(|| NULL.to_owned(), |range| text(&body.buffer()[range])))).collect()
 }
 
-fn error(body: &ErrorResponseBody) -> io::Result<Error> {
-    let field = |kind| {
-        let found = body.fields().find(|field| Ok(field.type_() == kind));
-        found.map(|field| field.map(|field| text(field.value_bytes())).unwrap_or_default())
-    };
-    let code = field(b'C')?;
-    Ok(Error::Server { class: Class::of_postgres(&code), code, message: field(b'M')? })
+fn error(mut fields: ErrorFields<'_>) -> io::Result<Error> {
+    let (mut code, mut message) = (String::new(), String::new());
+    while let Some(field) = fields.next()? {
+        match field.type_() {
+            b'C' => code = text(field.value_bytes()),
+            b'M' => message = text(field.value_bytes()),
+            _ => {}
+        }
+    }
+    Ok(Error::Server { class: Class::of_postgres(&code), code, message })
 }

@@ -11,7 +11,7 @@ fn answered(dialect: Dialect, bytes: &[u8]) -> Result<Reply, Error> {
         let (mut server, _) = listener.accept().await?;
         server.write_all(bytes).await?;
         server.shutdown().await?;
-        Connection { dialect, socket }.query("SELECT").await
+        Connection { dialect, socket, warning: None }.query("SELECT").await
     })
 }
 

@@ -44,7 +44,7 @@ impl Description {
         if test.has_clients() {
             settings.shape(&mut profile.conventions, &test.features);
             profile.promise = Some(settings.dialect.promise(settings.isolation, has_one_server(test)));
-            profile.features = settings.features();
+            profile.features = settings.features(test.nodes);
         }
         profile
     }

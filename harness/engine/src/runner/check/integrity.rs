@@ -7,7 +7,7 @@ use crate::{
     runner::{test_run::TestRun, workload::clients::told},
     system::{Audit, Auditor, Damage, Excuse},
     test::Test,
-    verdict::{Gap, INTEGRITY, Judged, Origin, Topic, Weight},
+    verdict::{Gap, INTEGRITY, Identity, Judged, Origin, Topic, Weight},
     words::plural,
 };
 use std::sync::Arc;
@@ -54,15 +54,19 @@ fn is_excused(damage: &Damage, test: &Test, faults: &[Fault]) -> bool {
         Excuse::DamagedFile => false,
         Excuse::DiskError => Purpose::DiskError.weight(kind) > 0.0,
         Excuse::LostCommits => test.may_lose_commits,
+        Excuse::AnyFault => true,
     })
 }
 
 fn accusation(damage: &Damage) -> (Violation, Origin) {
-    let Damage { property, node, time, summary, explanation, .. } = damage.clone();
-    let violation =
-        Violation { property: property.to_owned(), summary, explanation, time: Some(time), witness: Witness::None };
-    let origin = Origin { node: Some(node), ..Origin::of_witness(INTEGRITY, &violation) };
-    (violation, origin)
+    let Damage { property, node, time, summary, explanation, constructs, .. } = damage.clone();
+    let time = constructs.is_none().then_some(time);
+    let violation = Violation { property: property.to_owned(), summary, explanation, time, witness: Witness::None };
+    let identity = match constructs {
+        Some(constructs) => Identity::of_case(property, &constructs),
+        None => Identity::of_property(INTEGRITY, &violation),
+    };
+    (violation, Origin::new(identity, Some(&node)))
 }
 
 #[cfg(test)]
@@ -77,7 +81,7 @@ mod tests {
             [Excuse::DamagedFile, Excuse::DiskError, Excuse::LostCommits].map(|excuse| {
                 let (node, summary, explanation) = Default::default();
                 is_excused(
-                    &Damage { property: "", excuse, node, time: 5, summary, explanation },
+                    &Damage { property: "", excuse, node, time: 5, summary, explanation, constructs: None },
                     &Test::example(),
                     &faults,
                 )

@@ -9,7 +9,7 @@ use crate::{
     symptom::RECOVERY,
 };
 use nix::sys::signal::Signal;
-use std::fmt;
+use std::{collections::BTreeSet, fmt};
 
 const DEADLOCK: &str = "deadlock";
 const PLACE: &str = " in ";
@@ -20,6 +20,8 @@ const DIED: &str = " died of ";
 const UNEXPECTED: &str = "an unexpected error: ";
 const STATUS: &str = "status ";
 const NO_STATUS: &str = "no status";
+const CASE: &str = " [case:";
+const AND: &str = " +";
 
 /// The facts that tell the failures of one command apart. Each `message` is masked output of that command.
 pub enum CommandFailure<'a> {
@@ -72,6 +74,17 @@ pub(crate) fn with_answer(property: &str, answer: Option<&HttpError>) -> String 
         Some(HttpError { status, text }) => after_line(property, format!("{STATUS}{status}: {text}").trim_end()),
         None => after_line(property, NO_STATUS),
     }
+}
+
+/// Returns a property as `Twins Agree [case: merge + partitions]`.
+pub(super) fn with_constructs(property: &str, constructs: &[String]) -> String {
+    format!("{property}{CASE}{}]", Vec::from_iter(constructs.iter().map(|name| format!(" {name}"))).join(AND))
+}
+
+/// Returns the two arguments of [`with_constructs`].
+pub(super) fn split_case(property: &str) -> Option<(&str, BTreeSet<&str>)> {
+    let (property, constructs) = property.strip_suffix(']')?.split_once(CASE)?;
+    Some((property, constructs.split_terminator(AND).map(str::trim).collect()))
 }
 
 /// Returns a property with only the status of its answer, as stored entries may have it.

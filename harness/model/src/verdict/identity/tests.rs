@@ -258,3 +258,13 @@ fn only_a_message_or_a_place_of_the_system_names_a_bug() {
         assert!(!identity.names_its_bug(), "{identity}");
     }
 }
+
+#[test]
+fn a_case_covers_those_with_its_property_and_further_constructs() {
+    let case = |property, constructs: &str| {
+        Identity::of_case(property, &Vec::from_iter(constructs.split_whitespace().map(str::to_owned)))
+    };
+    let merge = case("Twins Agree", "merge");
+    assert!(merge.covers(&case("Twins Agree", "cte merge")) && case("Twins Agree", "").covers(&merge));
+    assert!(!case("Twins Agree", "cte merge").covers(&merge) && !merge.covers(&case("No Crash", "merge")));
+}

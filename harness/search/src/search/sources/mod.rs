@@ -11,6 +11,7 @@ mod crash_states;
 mod episodes;
 mod events;
 mod failovers;
+mod interleavings;
 mod long_faults;
 mod maintenance;
 mod outages;
@@ -52,6 +53,7 @@ pub(super) const SOURCES: &[Entry] = &[
     Entry::of::<answers::Answers>("answers", 3, 1, 16),
     // More than all other sources of real trials together, whose trials are several times as long.
     Entry::of::<contention::Contention>("contention", 64, 1, 64),
+    Entry::of::<interleavings::Interleavings>("interleavings", 64, 1, 64),
 ];
 /// The factor for the weight of a source that has untried targets.
 const UNTRIED_FACTOR: u32 = 3;
@@ -84,11 +86,18 @@ pub(super) trait Source: Save {
     fn has_faults(&self) -> bool {
         true
     }
+
+    /// Otherwise, its trials get the features that the coverage lacks.
+    fn chooses_features(&self) -> bool {
+        false
+    }
 }
 
 /// The trials of an earlier stage come first, whatever the debts are.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Stage {
+    /// The first trial of small cases. It tries thousands of them, and needs no fault.
+    FirstCases,
     PlainFaults,
     /// The first trial of answers. It gives a user of a dependency dozens of different errors, and the plain faults of that
     /// dependency only break its connections.

@@ -132,12 +132,12 @@ impl Search<'_> {
     }
 
     /// Saves the test of a case, and lets it be shrunk if it is the first one of its finding. In a real trial, the
-    /// machine's load could cause a missed limit.
+    /// machine's load could cause a missed limit. A case of SQL has been reduced by its trial.
     pub(in crate::search) fn save_first_test(&mut self, number: u32, position: usize) -> Result<(), Failure> {
         let folder = self.folder_of(number, position);
         let (test, round) = self.recorded(&folder)?;
         let observed = &self.state.finding(number).cases[position].observed;
-        if !observed.symptom.is_safety() && !test.deterministic {
+        if !observed.symptom.is_safety() && !test.deterministic || observed.identity.case().is_some() {
             return self.save_test((number, position), &test, (&round, 1));
         }
         // The time of an outage is its start, and it needs the time after that.

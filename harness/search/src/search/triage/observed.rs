@@ -50,7 +50,7 @@ impl Observed {
     }
 
     /// Returns each different symptom of a run, with its earliest violation. Consequences are left out: wrong answers
-    /// if a rule of Raft is broken, and missed limits then or if a node has ended by itself.
+    /// if a rule of Raft is broken, and missed limits then or if a node has ended by itself. A failed case of SQL may have ended it, too.
     pub(in crate::search) fn of(evidence: &Evidence, results: &Results, variant: Option<&str>) -> Vec<Observed> {
         let mut all = Vec::<Observed>::new();
         for accusation in evidence.standing() {
@@ -60,7 +60,7 @@ impl Observed {
             }
         }
         let has_broken_raft = all.iter().any(|it| it.identity == Identity::BrokenRaft);
-        let has_cause = has_broken_raft || all.iter().any(Observed::is_crash);
+        let has_cause = has_broken_raft || all.iter().any(|it| it.is_crash() || it.identity.case().is_some());
         all.retain(|it| match it.identity {
             _ if !it.symptom.is_safety() => !has_cause,
             _ if it.identity.is_overflow() => true,
