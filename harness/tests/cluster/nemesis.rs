@@ -210,13 +210,14 @@ async fn paused_nodes_stand_still_and_go_on() {
 #[tokio::test]
 async fn overlapping_faults_are_undone_when_the_last_of_them_ends() {
     let (cluster, _directory) = start(TestSystem::default(), 3).await;
+    // A partition would wait while all nodes are dead, so both begin before the kills.
     let plan = vec![
-        planned(0, pause(Target::All), 0, NEVER),
-        after(0, planned(1, kill(Target::All), 0, 2500 * MS)),
-        after(1, planned(2, kill(Target::All), 0, NEVER)),
-        after(2, planned(3, pause(Target::One), 0, NEVER)),
-        planned(4, partition(Shape::Halves), 0, NEVER),
-        planned(5, partition(Shape::One), 0, 500 * MS),
+        planned(0, partition(Shape::Halves), 0, NEVER),
+        after(0, planned(1, partition(Shape::One), 0, 2500 * MS)),
+        after(1, planned(2, pause(Target::All), 0, NEVER)),
+        after(2, planned(3, kill(Target::All), 0, 2500 * MS)),
+        after(3, planned(4, kill(Target::All), 0, NEVER)),
+        after(4, planned(5, pause(Target::One), 0, NEVER)),
     ];
     let is_dead = |node: &String| cluster.state(node) == ProcessState::Dead;
     let told = Told::default();
@@ -230,14 +231,14 @@ async fn overlapping_faults_are_undone_when_the_last_of_them_ends() {
     let (faults, ()) = tokio::join!(run(plan, &cluster, Instant::now(), stop.subscribe(), &told), stopping);
     let ids: Vec<u64> = faults.iter().map(|fault| fault.id).collect();
     assert_eq!(ids, [0, 1, 2, 3, 4, 5]);
-    let effects: Vec<Effect> = faults[..4].iter().map(|fault| fault.evidence.effect).collect();
+    let effects: Vec<Effect> = faults[2..].iter().map(|fault| fault.evidence.effect).collect();
     let note = |id: usize| faults[id].evidence.note.as_str();
     // The second kill finds the nodes dead. It keeps them dead, but has no evidence that it killed any.
     assert_eq!(effects, [Effect::Installed, Effect::Installed, Effect::Indeterminate, Effect::Skipped]);
-    assert!(note(1).contains("n1 is left to another fault"), "{}", note(1));
-    assert!(note(2).contains("n1: cannot kill it: it is dead"), "{}", note(2));
-    assert_eq!(note(3), "no node lived until the end", "who is dead is not paused");
-    assert!(faults.iter().filter(|fault| fault.id != 3).all(|fault| fault.healed.is_some()));
+    assert!(note(3).contains("n1 is left to another fault"), "{}", note(3));
+    assert!(note(4).contains("n1: cannot kill it: it is dead"), "{}", note(4));
+    assert_eq!(note(5), "no node lived until the end", "who is dead is not paused");
+    assert!(faults.iter().filter(|fault| fault.id != 5).all(|fault| fault.healed.is_some()));
     assert_healthy(&cluster).await;
 }
 

@@ -226,7 +226,7 @@ mod tests {
         assert_eq!(promises_of("queue"), "fifo at-least-once");
         assert_eq!(
             ["append", "rows", "rw-register"].map(|workload| promises_of(workload).split(' ').count()),
-            [12, 12, 10]
+            [13, 13, 10]
         );
         assert!(promises_of("bank").ends_with(" snapshot-isolation repeatable-read consistent-view"));
         assert!(promises_of("long-fork").ends_with(" snapshot-isolation repeatable-read"));

@@ -136,7 +136,7 @@ impl Member<'_> {
             1..=FAULTS_MAX => format!("after {number}: {}{doubt}", Vec::from_iter(faults.iter().map(named)).join("; ")),
             _ => format!("after {number} ({}){doubt}", listed(&kinds)),
         };
-        let in_calls = in_named_calls(&faults, &self.case().observed.summary);
+        let in_calls = in_named_calls(&faults, &self.headline(search));
         if faults.len() > FAULTS_MAX && in_calls.len() <= FEW_FAULTS {
             words.extend(in_calls.iter().map(|(fault, call)| format!("; during the call {call}: {}", named(fault))));
         }

@@ -134,6 +134,12 @@ echo $word $name >>"$WHITEWATER_OUTCOMES""#;
         let call = system.results()["faults"][0]["parameters"]["open_call"].as_str().expect("a call").to_owned();
         assert_has(&said, &[&format!("{call} was refused, and is stored")]);
     }
+    // The first attempt to shrink the finding has only the fault during that call.
+    system.run("search --system system.toml --deterministic --jobs 1 --trials 2 --seed 1", 1);
+    let trials = std::fs::read_to_string(system.folder().join("runs/search/trials.jsonl")).expect("the trials");
+    let faults = trials.lines().map(|line| serde_json::from_str::<serde_json::Value>(line).expect("JSON"));
+    let mut failed = faults.filter(|trial| trial["exit_code"] == 1).map(|trial| trial["faults"].clone());
+    assert_eq!(failed.nth(1), Some(serde_json::json!(["answer reset-after"])), "{trials}");
 }
 
 #[test]

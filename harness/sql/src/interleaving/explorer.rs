@@ -23,6 +23,8 @@ const CASES_PER_SWARM: u64 = 1500;
 const OMITTED_SHARE: f64 = 0.2;
 /// A case that has all constructs of a known finding is reduced only while reductions have had less than this share of the time.
 const REDUCING_SHARE: f64 = 0.2;
+/// A crash costs a restart, so only one in so many cases with all constructs of a known crash runs. That may be each case.
+const CRASH_STRIDE: u64 = 10;
 /// The time for which a reduction may go on after the load.
 const FINISH_TIME: Duration = Duration::from_secs(20);
 const RECONNECT_PAUSE: Duration = Duration::from_millis(50);
@@ -166,7 +168,7 @@ impl Explorer {
         let tables = [(); 2].map(|()| case::draw_traits(&offer, true, of_tables));
         let case = Case::draw(&offer, database.settings.isolation, &tables, &mut rng("case", self.drawn));
         self.drawn += 1;
-        if self.is_known(&Symptom::Crash, &case) {
+        if self.is_known(&Symptom::Crash, &case) && !self.drawn.is_multiple_of(CRASH_STRIDE) {
             database.journal().cases.skip(Skip::KnownCrash, None);
         } else {
             self.task = Task::Try(case);

@@ -62,16 +62,15 @@ fn never_begun(round: &Round, results: &Results) -> Vec<usize> {
 
 /// Returns the parts that are likely to be enough, of faults that have answered requests. Dozens of these wait from the start of
 /// a trial, so only the record tells which of them were near the violation.
-fn suspects(round: &Round, results: &Results, observed: &Observed) -> Vec<Vec<usize>> {
+fn suspects(round: &Round, results: &Results, headline: &str, time: Option<u64>) -> Vec<Vec<usize>> {
     let position = |fault: &Fault| {
         round.faults.iter().position(|it| it.id == fault.id && it.kind.name == fault.kind && it.answer().is_some())
     };
     let part = |faults: &[&Fault]| Vec::from_iter(BTreeSet::from_iter(faults.iter().copied().filter_map(position)));
-    let mut near =
-        Vec::from_iter(in_named_calls(&results.faults, &observed.summary).into_iter().map(|(fault, _)| fault));
+    let mut near = Vec::from_iter(in_named_calls(&results.faults, headline).into_iter().map(|(fault, _)| fault));
     let mut parts = vec![part(&near)];
     // The checks after the load may see the effect of any fault.
-    if let Some(time) = observed.time.filter(|time| near.is_empty() && Duration::from_nanos(*time) < round.length) {
+    if let Some(time) = time.filter(|time| near.is_empty() && Duration::from_nanos(*time) < round.length) {
         near.extend(results.faults.iter().filter(|fault| fault.started.is_some_and(|start| start <= time)));
     }
     near.sort_by_key(|fault| Reverse(fault.started));
@@ -136,6 +135,7 @@ impl Search<'_> {
     pub(in crate::search) fn save_first_test(&mut self, number: u32, position: usize) -> Result<(), Failure> {
         let folder = self.folder_of(number, position);
         let (test, round) = self.recorded(&folder)?;
+        let headline = self.state.finding(number).headline(&self.folder, position);
         let observed = &self.state.finding(number).cases[position].observed;
         if !observed.symptom.is_safety() && !test.deterministic || observed.identity.case().is_some() {
             return self.save_test((number, position), &test, (&round, 1));
@@ -143,7 +143,7 @@ impl Search<'_> {
         // The time of an outage is its start, and it needs the time after that.
         let seen_ns = observed.time.filter(|_| observed.symptom.is_safety());
         let results: Results = read_json(&RunDir::new(folder.join(saved::RUN)).results()).unwrap_or_default();
-        let (never_begun, suspects) = (never_begun(&round, &results), suspects(&round, &results, observed));
+        let (never_begun, suspects) = (never_begun(&round, &results), suspects(&round, &results, &headline, seen_ns));
         let mut reduction = Reduction::without(&round, seen_ns, &never_begun, &suspects);
         reduction.is_exact = test.deterministic;
         self.save_test((number, position), &test, (&reduction.best.round, reduction.best.rounds))?;
