@@ -138,7 +138,10 @@ impl Member<'_> {
         };
         let in_calls = in_named_calls(&faults, &self.headline(search));
         if faults.len() > FAULTS_MAX && in_calls.len() <= FEW_FAULTS {
-            words.extend(in_calls.iter().map(|(fault, call)| format!("; during the call {call}: {}", named(fault))));
+            for of_call in in_calls.chunk_by(|(_, one), (_, other)| one == other) {
+                let names = Vec::from_iter(of_call.iter().map(|(fault, _)| named(fault)));
+                words += &format!("; during the call {}: {}", of_call[0].1, names.join("; "));
+            }
         }
         Some(NodeLabels::read(&run).apply(&words))
     }
