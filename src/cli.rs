@@ -363,6 +363,9 @@ pub struct ReplayOptions {
     /// The system file to use [default: the run's copy, in the project that is in the current folder, beside RUN, or at its old path]
     #[arg(long, value_name = "FILE")]
     pub system: Option<PathBuf>,
+    /// Files to start in place of the run's programs, separated by commas, such as postgres=./19/bin/postgres
+    #[arg(long, value_name = "NAME=PATH", value_delimiter = ',', conflicts_with_all = ["pack", "packed", "stop_at"])]
+    pub binary: Vec<String>,
     /// For a deterministic run: add the programs and files that it has read to its folder, for --packed
     #[arg(long, conflicts_with_all = ["times", "targets", "file_system", "stop_at", "out"])]
     pub pack: bool,

@@ -75,6 +75,7 @@ const OPTIONS: &[(&str, &[&str])] = &[
         &[
             "variant",
             "features",
+            "transactions",
             "network",
             "file_system",
             "election_timeout",

@@ -103,6 +103,7 @@ mod stacks;
 mod starts;
 mod stops;
 mod systems;
+mod transactions;
 mod up;
 mod workloads;
 mod works_again;

@@ -343,8 +343,10 @@ fn each_kind_of_failed_interleaving_is_reduced_to_one_update() {
         let out = folder();
         let violation = first_failed_case(variant, tables, body, out.path());
         assert_eq!(violation["property"], property, "{violation:#}");
-        let cases = RunDir::new(latest(out.path())).cases();
-        let spec = fs::read_to_string(cases.join("1.spec")).expect("a spec");
+        let cases = fs::read_dir(RunDir::new(latest(out.path())).cases()).expect("cases");
+        let files = cases.map(|entry| entry.expect("a file").path());
+        let spec = files.filter(|file| file.extension().is_some_and(|it| it == "spec")).min().expect("a spec");
+        let spec = fs::read_to_string(spec).expect("a spec");
         let updates = spec.lines().filter(|line| line.starts_with("step") && line.contains(" SET "));
         assert_eq!(updates.count(), 1, "{spec}");
     }

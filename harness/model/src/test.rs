@@ -23,7 +23,7 @@ pub use layout::{Container, FIRST_ROLE, Layout, Mount, Source, TEMPLATES};
 pub use maelstrom::{Limits, Maelstrom, Printed, SERVICES, Spread, Topology, client_number};
 pub use raft::{MessageSource, RaftSettings};
 pub use role::{Needs, Role};
-pub use run_spec::{RunSpec, SetupUse};
+pub use run_spec::{RunSpec, SetupUse, Transactions};
 pub use simulated::{Packing, StartTime, User};
 pub use walk::{KnownCase, Walk};
 pub use whitewater_machine::world::{MAIN_PROCESS, NodeSpec, PeerSpec, sandbox::PEER_PORT};

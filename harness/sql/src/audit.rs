@@ -271,7 +271,9 @@ async fn entries(session: &mut Session) -> Result<Vec<String>, Error> {
         ("untouched rows", &untouched_rows(session)),
     ] {
         let rows = session.query(query).await?.rows.unwrap_or_default();
-        entries.extend(rows.into_iter().map(|row| format!("{label} {}", Reply { rows: Some(vec![row]), count: None })));
+        entries.extend(
+            rows.into_iter().map(|row| format!("{label} {}", Reply { rows: Some(vec![row]), ..Reply::default() })),
+        );
     }
     session.query("COMMIT").await?;
     Ok(entries)

@@ -5,7 +5,11 @@ use crate::{
     catalog::{Catalog, Entry, Statements},
     client::SqlClient,
     error::Error,
-    interleaving::Explorer,
+    interleaving::{
+        Explorer, WrittenCase,
+        scripts::{self, Application},
+        stored,
+    },
     journal::Journal,
     maintenance,
     selection::Selection,
@@ -25,7 +29,7 @@ use std::{
 };
 use whitewater_engine::{
     client::{Client, ClientSpec},
-    system::{Audit, Auditor},
+    system::{Audit, Auditor, WrongSetup},
 };
 use whitewater_model::{
     checker::replicas::Dump,
@@ -72,6 +76,20 @@ pub struct Server {
     pub host: IpAddr,
 }
 
+/// The transactions that a test names. They run after the load.
+struct Given {
+    application: Option<Application>,
+    cases: Vec<WrittenCase>,
+}
+
+impl Given {
+    fn of(test: &RunSpec, dialect: Dialect) -> Result<Given, String> {
+        let application = test.transactions.as_ref().map(|it| Application::parse(&it.files, dialect)).transpose();
+        let application = application.map_err(|error| format!("--transactions: {error}"))?;
+        Ok(Given { application, cases: stored::parse(&test.sql_cases)? })
+    }
+}
+
 pub struct Database {
     pub(crate) settings: Settings,
     pub(crate) run: RunDir,
@@ -98,6 +116,11 @@ pub struct Database {
     pub(crate) highest_id: AtomicU64,
     units: AtomicU64,
     explorer: tokio::sync::Mutex<Explorer>,
+    /// The error is a mistake of the user.
+    given: Result<Given, String>,
+    /// Whether the database for the user's scripts has been created.
+    pub(crate) has_own_database: AtomicBool,
+    has_faults: bool,
     journal: Mutex<Journal>,
 }
 
@@ -122,6 +145,9 @@ impl Database {
             highest_id: AtomicU64::new(0),
             units: AtomicU64::new(0),
             explorer: Default::default(),
+            given: Given::of(test, settings.dialect),
+            has_own_database: AtomicBool::new(false),
+            has_faults: !test.nemesis.is_empty(),
             journal: Mutex::new(Journal { file: run.statements(), ..Journal::default() }),
             settings,
         }
@@ -156,9 +182,13 @@ impl Database {
     /// Creates the table, and waits until all servers have it. It is meant to be repeated until it succeeds.
     pub fn prepare(self: Arc<Self>) -> BoxFuture<'static, io::Result<()>> {
         Box::pin(async move {
+            let given = self.given.as_ref().map_err(|error| WrongSetup::error(error.clone()))?;
             let result = setup::prepare(&self).await;
             self.journal().flush();
-            result
+            match &given.application {
+                Some(application) if result.is_ok() => scripts::check_alone(&self, application).await,
+                _ => result,
+            }
         })
     }
 
@@ -240,6 +270,12 @@ impl Auditor for Database {
         Box::pin(async move {
             let audited = audit::finally(&self, &nodes).await;
             self.explorer.lock().await.finish(&self).await;
+            if let Ok(Given { application, cases }) = &self.given {
+                stored::run(&self, cases).await;
+                if let Some(application) = application {
+                    scripts::try_all(&self, application).await;
+                }
+            }
             audited
         })
     }
@@ -257,6 +293,12 @@ impl Auditor for Database {
     fn so_far(&self) -> Audit {
         let mut journal = self.journal();
         journal.flush();
-        journal.summed_up(&self.requested.0)
+        let mut audit = journal.summed_up(&self.requested.0);
+        let is_given = self.given.as_ref().is_ok_and(|it| it.application.is_some() || !it.cases.is_empty());
+        if journal.start.is_some() && (is_given || self.requested.0.iter().any(|entry| entry.has_cases)) {
+            journal.cases.add_to(&mut audit, self.has_faults && !is_given);
+            audit.cases = journal.cases.judged();
+        }
+        audit
     }
 }

@@ -115,9 +115,6 @@ impl Journal {
     /// Returns the audit of a run with these entries.
     pub fn summed_up(&self, entries: &[&'static Entry]) -> Audit {
         let mut audit = self.audit.clone();
-        if self.start.is_some() && entries.iter().any(|entry| entry.has_cases) {
-            self.cases.add_to(&mut audit);
-        }
         let mut add = |name: &str, summary: &str, count| {
             audit.situations.push(Situation { name: name.to_owned(), summary: summary.to_owned(), count });
         };

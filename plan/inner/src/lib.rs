@@ -34,9 +34,10 @@ pub mod system_file;
 pub mod system_source;
 pub mod times;
 pub mod toml_text;
+pub mod transactions;
 
 pub use matrix::{matrix, workloads_of};
 pub use options::{Options, TestOptions};
 pub use planner::{Planner, plan, test};
-pub use planning::{CONCURRENCY_MAX, PROGRAM_VERSION, host, program, with_baseline, within};
+pub use planning::{CONCURRENCY_MAX, PROGRAM_VERSION, binaries, host, program, with_baseline, within};
 pub use reproduce::{option, reproduce, start_command};

@@ -74,7 +74,11 @@ impl Planner {
         let defaults = SystemDefaults::of_system(&system.spec().name, system_file.as_ref())?;
         let profile = Profile::flags_of(&*system);
         let of_variant = |variant: Option<String>| {
-            let of_system = defaults.settings(variant.as_deref());
+            let mut of_system = defaults.settings(variant.as_deref());
+            if options.transactions.is_some() || [&of_system, &of_user].iter().any(|it| it.contains_key("transactions"))
+            {
+                of_system.extend(crate::transactions::defaults());
+            }
             let mut settings = options.clone().or(&config::completed([&of_system, &of_user])?);
             let lacks_workload = profile.has_server && !profile.has_client && settings.commands.is_none();
             if lacks_workload || settings.workload.as_deref() == Some(HEALTH) {

@@ -38,7 +38,7 @@ pub(crate) fn validated(
     system: &dyn System,
     system_file: Option<SystemFile>,
 ) -> Result<RunSpec, String> {
-    let Options { base: settings, features: named_features } = options;
+    let Options { base: settings, features: named_features, transactions, sql_cases } = options;
     let seed = settings.seed.expect(BUILT_IN);
     let election_timeout = settings.election_timeout.expect(BUILT_IN);
     let SpanRange(election_min, election_max) = election_timeout;
@@ -187,11 +187,20 @@ pub(crate) fn validated(
         branch_seed: None,
         has_one_cpu: false,
         features: Vec::new(),
+        transactions: transactions.as_deref().map(crate::transactions::read).transpose()?,
+        sql_cases: sql_cases.unwrap_or_default(),
         idle_nemeses: Vec::new(),
         setups: SetupUse::Own,
         kept_setups: None,
     };
     let profile = system.profile(&test);
+    if (test.transactions.is_some() || !test.sql_cases.is_empty()) && (profile.features.is_empty() || test.nodes > 1) {
+        return Err(
+            "--transactions and `sql_cases` need one node whose [client] speaks SQL; for a built-in system, choose an \
+                    isolation level with --variant"
+                .to_owned(),
+        );
+    }
     if test.consistency.is_none() {
         test.consistency = profile.promise.and_then(|name| promise::chosen(workload, name).ok());
     }
@@ -279,11 +288,7 @@ pub fn with_baseline(test: &RunSpec, baseline: &[String]) -> Result<Options, Str
 }
 
 /// Returns the files that an option names as `NAME=PATH`, by the name of the program.
-pub(crate) fn binaries(
-    option: &str,
-    system: &dyn System,
-    named: &[String],
-) -> Result<BTreeMap<String, PathBuf>, String> {
+pub fn binaries(option: &str, system: &dyn System, named: &[String]) -> Result<BTreeMap<String, PathBuf>, String> {
     let (system, programs) = (&system.spec().name, &system.spec().program_names);
     let binary = |named: &String| {
         let (name, path) = named

@@ -53,6 +53,7 @@ pub(crate) fn command(test: &RunSpec, faults: &str, is_in_file: impl Fn(&str) ->
         ("commands", test.commands.as_ref().map(|it| it.folder.display().to_string()).unwrap_or_default()),
         ("variant", test.variant.clone().unwrap_or_default()),
         ("features", features),
+        ("transactions", test.transactions.as_ref().map(|it| it.folder.display().to_string()).unwrap_or_default()),
         ("role", drawn(&test.role)),
         ("process", drawn(&test.process)),
         ("consistency", test.consistency.clone().unwrap_or_default()),

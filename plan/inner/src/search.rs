@@ -35,6 +35,9 @@ pub fn variants(given: &Options) -> Result<Variants, String> {
         return Err("--schedule: a search draws its own faults; `test` runs a schedule".to_owned());
     }
     let planner = Rc::new(Planner::new(given)?);
+    if planner.settings().transactions.is_some() {
+        return Err("--transactions: `test` already tries each order of them, so a search would add nothing".to_owned());
+    }
     let names = planner.defaults.choices(planner.settings().variant.as_deref());
     let space =
         |variant, seed| VariantPlanner { planner: Rc::clone(&planner), variant }.space(seed, given.workload.as_deref());

@@ -26,7 +26,7 @@ use whitewater_model::{
     history::Effect,
     shell::quote,
     store::RunDir,
-    test::{Packing, RunSpec, Test},
+    test::{Packing, RunSpec, Test, Transactions},
     verdict::{Accusation, Evidence},
     words::plural,
 };
@@ -235,12 +235,28 @@ fn recorded(options: &ReplayOptions) -> Result<(RunSpec, Vec<PlannedFault>, Reco
         }
     }
     let targets = Targets::from(options.targets);
-    let (mut test, plan) = recorded.again(targets)?;
+    let (mut test, mut plan) = recorded.again(targets)?;
+    let cases = recorded.results().map(|results| Expected::of(&run, results).stored_cases(&run)).unwrap_or_default();
+    if !cases.is_empty() && (!test.deterministic || !options.binary.is_empty()) {
+        (test, plan) = (test.with_only_cases(cases), Vec::new());
+    }
+    if let Some(Transactions { folder, .. }) =
+        test.transactions.as_ref().filter(|it| it.folder.exists() && !options.packed)
+    {
+        test.transactions = Some(whitewater_plan::transactions::read(folder)?);
+    }
+    if !options.binary.is_empty() {
+        let system = whitewater_plan::system_file::system(&test)?;
+        test.binaries.extend(whitewater_plan::binaries("--binary", &*system, &options.binary)?);
+    }
     if let Some(failed) = recorded.results().ok().filter(|results| is_failure(Exit::of(results))) {
         test.idle_nemeses = idle_nemeses(&test, failed);
     }
     test.reproduce = format!("{} replay {}", whitewater_plan::start_command(), quote(&recorded.folder));
     test.reproduce.extend(options.system.as_ref().map(|file| format!(" --system {}", quote(file))));
+    if !options.binary.is_empty() {
+        test.reproduce.push_str(&format!(" --binary {}", quote(options.binary.join(","))));
+    }
     if options.packed {
         test.reproduce.push_str(" --packed");
     }
@@ -273,6 +289,11 @@ impl<'a> Expected<'a> {
         let is_safe = bugs.iter().all(|it| it.is_limit());
         bugs.retain(|it| it.is_limit() == is_safe);
         Expected { results, bugs: bugs.into_iter().cloned().collect() }
+    }
+
+    /// Returns the interleavings of a SQL database that show these bugs.
+    fn stored_cases(&self, run: &RunDir) -> Vec<String> {
+        self.bugs.iter().filter_map(|bug| run.stored_case(&bug.origin.identity)).collect()
     }
 
     /// One bug can violate many properties, and not always the same ones, so one in common is enough. The exit code of an

@@ -4,9 +4,12 @@ use super::{Ability, Test};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 use serde_json::value::RawValue;
 use std::{
+    collections::BTreeMap,
     ops::{Deref, DerefMut},
     path::PathBuf,
 };
+
+const SHORT_LOAD_MS: u64 = 1000;
 
 /// The settings of the released [`Test`], and all others. It is saved as `test.json`, and goes whole into simulations,
 /// replays and the trials of a search. The default of a new field has to mean what runs without that field did.
@@ -34,6 +37,11 @@ pub struct RunSpec {
     /// The names of the [features](crate::features) that the run uses, in alphabetical order.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub features: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub transactions: Option<Transactions>,
+    /// The text of each failed interleaving that this run tries again.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub sql_cases: Vec<String>,
     #[serde(skip_serializing_if = "SetupUse::is_own")]
     pub setups: SetupUse,
     /// The folder with the kept results of the nodes' setups, as the runner sees it.
@@ -43,6 +51,14 @@ pub struct RunSpec {
     /// calls optional. It is no input of a simulation.
     #[serde(skip)]
     pub idle_nemeses: Vec<String>,
+}
+
+/// The user's own transactions for a SQL database.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Transactions {
+    pub folder: PathBuf,
+    /// The text of each file, by its name.
+    pub files: BTreeMap<String, String>,
 }
 
 /// Where the data that a system file's `setup` writes comes from.
@@ -75,6 +91,12 @@ impl RunSpec {
 
     pub fn example() -> RunSpec {
         RunSpec::new(Test::example())
+    }
+
+    /// Returns the test that tries these stored interleavings. They run after the load, so that can be short.
+    pub fn with_only_cases(&self, sql_cases: Vec<String>) -> RunSpec {
+        let test = self.with(|base| Test { time_limit_ms: SHORT_LOAD_MS, nemesis: Vec::new(), pacing: None, ..base });
+        RunSpec { sql_cases, features: Vec::new(), ..test }
     }
 
     /// Returns a copy with changes to its [`Test`].

@@ -18,21 +18,54 @@ pub enum Topic {
     OutputAtFinalStop,
     ForbiddenLineAtFinalStop,
     LastRaftMessages,
-    RaftRules { kind: String },
-    NotJudged { check: String },
-    ExcusedNode { rule: Rule },
-    ExcusedCommand { rule: Rule },
-    ExcusedTests { command: String },
-    UnfinishedJunit { command: String },
-    FinallyNotRun { command: String },
-    MissingTool { command: String, tool: String },
-    StalledCommand { command: String, has_succeeded: bool, stall: Stall },
-    NotWorkingAgain { key: String },
-    FailedAfterChecks { ability: Ability },
-    StaysSlow { key: String },
-    SlowCheck { command: String },
-    UnrepeatableCheck { command: String },
-    EarlySingleton { command: String },
+    RaftRules {
+        kind: String,
+    },
+    NotJudged {
+        check: String,
+    },
+    ExcusedNode {
+        rule: Rule,
+    },
+    ExcusedCommand {
+        rule: Rule,
+    },
+    ExcusedTests {
+        command: String,
+    },
+    UnfinishedJunit {
+        command: String,
+    },
+    FinallyNotRun {
+        command: String,
+    },
+    MissingTool {
+        command: String,
+        tool: String,
+    },
+    StalledCommand {
+        command: String,
+        has_succeeded: bool,
+        stall: Stall,
+    },
+    NotWorkingAgain {
+        key: String,
+    },
+    FailedAfterChecks {
+        ability: Ability,
+    },
+    StaysSlow {
+        key: String,
+    },
+    SlowCheck {
+        command: String,
+    },
+    UnrepeatableCheck {
+        command: String,
+    },
+    EarlySingleton {
+        command: String,
+    },
     UsualError,
     RecoveryAfterChecks,
     ChecksAfterOutage,
@@ -40,29 +73,62 @@ pub enum Topic {
     MaybeCausedByChecks,
     UnknownMembers,
     OnlyHealth,
-    NoHealthCheck { roles: Vec<String> },
+    NoHealthCheck {
+        roles: Vec<String>,
+    },
     HealthAfterDamage,
-    StillRestarting { role: String },
-    SlowHealthCheck { role: String },
-    RestartLoop { node: String },
-    EndAfterFault { node: String },
-    UncheckedJob { role: String },
-    RareHealthCheck { role: String },
-    FailedHook { role: String, hook: String },
-    Exempt { role: String, faults: Vec<String> },
-    UnusedCommands { files: Vec<String> },
-    OneTemplate { templates: Vec<String> },
-    FailedFeature { feature: String },
+    StillRestarting {
+        role: String,
+    },
+    SlowHealthCheck {
+        role: String,
+    },
+    RestartLoop {
+        node: String,
+    },
+    EndAfterFault {
+        node: String,
+    },
+    UncheckedJob {
+        role: String,
+    },
+    RareHealthCheck {
+        role: String,
+    },
+    FailedHook {
+        role: String,
+        hook: String,
+    },
+    Exempt {
+        role: String,
+        faults: Vec<String>,
+    },
+    UnusedCommands {
+        files: Vec<String>,
+    },
+    OneTemplate {
+        templates: Vec<String>,
+    },
+    FailedFeature {
+        feature: String,
+    },
     InternalError,
+    /// Only stored runs have it.
     UnrepeatedCases,
     ExcusedDamage,
     LastAudit,
     UnreadReplicas,
     UnsavedStatements,
-    DataOfDependency { role: String },
-    DataOutsideVolumes { role: String },
+    DataOfDependency {
+        role: String,
+    },
+    DataOutsideVolumes {
+        role: String,
+    },
     // Only stored files have such a topic. It is shown and counted, and decides nothing.
-    Retired { sentence: String },
+    Retired {
+        sentence: String,
+    },
 }
 
 impl Topic {

@@ -1,14 +1,13 @@
 //! Runs a case on a server, and decides about it.
 
 use super::{
-    case::{self, Case, Plan, Step},
+    case,
     grammar::{ErrorKind, Grammar, Names, TABLES},
     judge::{self, Answer, Comparison, Execution, Skip},
+    plan::{Plan, PlannedOrder, Step, WrittenCase, renamed},
     sessions::{Sessions, Trouble},
-    tree::Wording,
 };
-use crate::{Database, Isolation, error::Error, template::fill_with};
-use std::net::IpAddr;
+use crate::{Database, error::Error, template::fill_with};
 use whitewater_model::mask::masked;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -29,8 +28,17 @@ pub struct Alarm {
     pub executions: Vec<Execution>,
 }
 
+impl Alarm {
+    /// Returns whether its symptom shows in the output of isolationtester.
+    pub fn is_visible(&self) -> bool {
+        self.executions[1..].iter().all(|other| self.executions[0].differs_visibly(other))
+            || !matches!(self.symptom, Symptom::TwinsDiffer | Symptom::NoSerialOrder)
+    }
+}
+
 pub enum Outcome {
-    Passed,
+    /// With the execution of the first twin.
+    Passed(Execution),
     /// With the error that has caused it, if there is one.
     Skipped(Skip, Option<String>),
     Alarm(Alarm),
@@ -52,14 +60,13 @@ impl From<Error> for Stop {
 pub struct Bench {
     sessions: Sessions,
     grammar: &'static Grammar,
-    level: Isolation,
     /// The names of the tables of each twin, and the statements that have created them.
     tables: [[String; 2]; 2],
     created: [Vec<String>; 2],
 }
 
 /// A statement that hangs keeps its locks, so later cases need tables of another generation.
-pub fn table_names(generation: u32) -> [[String; 2]; 2] {
+fn table_names(generation: u32) -> [[String; 2]; 2] {
     [0, 1].map(|twin| TABLES.map(|name| format!("ww_{name}{}", 2 * generation + twin)))
 }
 
@@ -71,11 +78,10 @@ pub fn drop_tables(grammar: &Grammar, tables: &[String]) -> Vec<String> {
 }
 
 impl Bench {
-    pub async fn open(database: &Database, host: IpAddr, generation: u32) -> Result<Bench, Error> {
+    pub async fn open(database: &Database, generation: u32) -> Result<Bench, Error> {
         Ok(Bench {
-            sessions: Sessions::open(database, host).await?,
+            sessions: Sessions::open(database, &database.settings.login.database).await?,
             grammar: Grammar::of(database.settings.dialect),
-            level: database.settings.isolation,
             tables: table_names(generation),
             created: Default::default(),
         })
@@ -106,28 +112,26 @@ impl Bench {
     }
 
     /// After an error, a crash or a hang, the bench has to be dropped.
-    pub async fn run(&mut self, case: &Case) -> Result<Outcome, Error> {
+    pub async fn run(&mut self, case: &WrittenCase) -> Result<Outcome, Error> {
         let mut executions = Vec::new();
         match self.compare(case, &mut executions).await {
-            Ok(()) => Ok(Outcome::Passed),
+            Ok(()) => Ok(Outcome::Passed(executions.swap_remove(0))),
             Err(Stop::Skipped(skip, error)) => Ok(Outcome::Skipped(skip, error)),
             Err(Stop::Symptom(symptom)) => Ok(Outcome::Alarm(Alarm { symptom, executions })),
             Err(Stop::Error(error)) => Err(error),
         }
     }
 
-    async fn compare(&mut self, case: &Case, executions: &mut Vec<Execution>) -> Result<(), Stop> {
-        let mut plans = Vec::new();
-        for (twin, traits) in case.twins.iter().enumerate() {
-            plans.push(case.plan(self.grammar, self.level, Wording { tables: &self.tables[twin], traits }));
-            self.execute(twin, &plans[twin], executions).await?;
+    async fn compare(&mut self, case: &WrittenCase, executions: &mut Vec<Execution>) -> Result<(), Stop> {
+        for (twin, plan) in case.twins.iter().enumerate() {
+            self.execute(twin, plan, executions).await?;
         }
         let (comparison, symptom) = match &executions[..] {
             [one, other] => {
                 let keeps_meaning = self.grammar.waits_keep_meaning;
-                (judge::compare_twins(one, other, keeps_meaning, case.depends_on_locks()), Symptom::TwinsDiffer)
+                (judge::compare_twins(one, other, keeps_meaning, case.depends_on_locks), Symptom::TwinsDiffer)
             }
-            _ => (self.compare_with_orders(case, &plans[0], executions).await?, Symptom::NoSerialOrder),
+            _ => (self.compare_with_orders(case, executions).await?, Symptom::NoSerialOrder),
         };
         match comparison {
             Comparison::Same => Ok(()),
@@ -138,11 +142,11 @@ impl Bench {
 
     async fn compare_with_orders(
         &mut self,
-        case: &Case,
-        plan: &Plan,
+        case: &WrittenCase,
         executions: &mut Vec<Execution>,
     ) -> Result<Comparison, Stop> {
-        if let Some(skip) = judge::serial_obstacle(&executions[0], case.depends_on_locks()) {
+        let plan = &case.twins[0];
+        if let Some(skip) = judge::serial_obstacle(&executions[0], case.depends_on_locks) {
             return Ok(Comparison::Skipped(skip));
         }
         let mut result = Comparison::Different;
@@ -167,6 +171,9 @@ impl Bench {
     }
 
     async fn execute(&mut self, twin: usize, plan: &Plan, executions: &mut Vec<Execution>) -> Result<(), Stop> {
+        let tables = self.tables[twin].clone();
+        let tables = tables.each_ref().map(String::as_str);
+        let plan = &plan.with_tables(tables);
         let mut reset = Vec::new();
         if self.created[twin] == plan.create {
             reset.extend_from_slice(&plan.clear);
@@ -182,17 +189,19 @@ impl Bench {
         self.sessions.ask(&reset).await?;
 
         let execution = executions.push_mut(Execution::default());
-        match self.sessions.interleave(&plan.begin, &plan.steps, &mut execution.sent).await {
+        let order = &mut PlannedOrder::new(plan, self.grammar.conflicts_end_transactions);
+        let ended = self.sessions.interleave(order, &mut execution.sent).await;
+        for sent in &mut execution.sent {
+            sent.step.sql = renamed(&sent.step.sql, tables, TABLES);
+            if let Answer::Failed { message, .. } = &mut sent.answer {
+                *message = renamed(message, tables, TABLES);
+            }
+        }
+        match ended {
             Ok(()) => {}
             Err(Trouble::Lost) => return Err(Stop::Symptom(Symptom::Crash)),
             Err(Trouble::Hang) => return Err(Stop::Symptom(Symptom::Hang)),
             Err(Trouble::Other(error)) => return Err(error.into()),
-        }
-        for sent in &mut execution.sent {
-            if let Answer::Failed { message, .. } = &mut sent.answer {
-                *message =
-                    self.tables[twin].iter().zip(TABLES).fold(message.clone(), |it, (own, name)| it.replace(own, name));
-            }
         }
         execution.tables = self.sessions.ask(std::slice::from_ref(&plan.dump)).await?;
         if let Some(Answer::Failed { message, .. }) = execution.first_with(ErrorKind::Defect).map(|sent| &sent.answer) {

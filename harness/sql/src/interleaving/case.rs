@@ -2,17 +2,14 @@
 
 use super::{
     grammar::{Alternative, Grammar, Names, TABLES, Trait},
-    tree::{Offer, Tree, Wording},
+    plan::{COMMIT, PLACEHOLDERS, Plan, ROLLBACK, SESSIONS_MAX, Step, WrittenCase},
+    tree::{Offer, Tree},
 };
 use crate::{Isolation, selection::Rng, template::fill_with};
 use rand::{
     RngExt,
     seq::{IndexedRandom, SliceRandom},
 };
-
-pub const SESSIONS_MAX: usize = 3;
-pub const COMMIT: &str = "COMMIT";
-pub const ROLLBACK: &str = "ROLLBACK";
 
 /// The share of the cases at SERIALIZABLE that are compared with serial orders. The others have two twins.
 const SERIAL_SHARE: f64 = 0.8;
@@ -30,7 +27,7 @@ pub struct Case {
     /// The values of k, a and b in each table. A reduced case may lack the second table.
     rows: Vec<Vec<[Option<u8>; 3]>>,
     transactions: Vec<Transaction>,
-    pub twins: Vec<Twin>,
+    twins: Vec<Twin>,
 }
 
 #[derive(Clone, Debug)]
@@ -38,27 +35,6 @@ struct Transaction {
     /// At least one, each with its time.
     parts: Vec<(u32, Tree)>,
     end: (u32, &'static str),
-}
-
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Step {
-    pub session: usize,
-    pub sql: String,
-    pub is_undone: bool,
-    pub has_vague_count: bool,
-}
-
-/// All statements of a case in one twin.
-#[derive(Clone, Debug)]
-pub struct Plan {
-    pub create: Vec<String>,
-    /// Empty the tables of an earlier case.
-    pub clear: Vec<String>,
-    pub fill: Vec<String>,
-    pub begin: Vec<String>,
-    pub steps: Vec<Step>,
-    /// Returns the rows of both tables.
-    pub dump: String,
 }
 
 /// Draws the traits that change the tables, or all others. Tables take long to create, so many cases share them.
@@ -87,17 +63,17 @@ impl Transaction {
         Transaction { parts, end: (TIMES / 2 + rng.random_range(0..TIMES), end) }
     }
 
-    fn timed_steps(&self, session: usize, wording: Wording<'_>) -> Vec<(u32, Step)> {
+    fn timed_steps(&self, session: usize, traits: &[&'static Trait]) -> Vec<(u32, Step)> {
         let (mut steps, mut earliest) = (Vec::new(), 0);
         for (time, tree) in &self.parts {
             let is_undone = tree.alternatives().iter().any(|it| it.is_undone);
             let has_vague_count = tree.alternatives().iter().any(|it| it.has_vague_count);
-            for (number, sql) in (0..).zip(tree.steps(wording)) {
+            for (number, sql) in (0..).zip(tree.steps(traits)) {
                 earliest = earliest.max(time + number * STEP_TIME);
                 steps.push((earliest, Step { session, sql, is_undone, has_vague_count }));
             }
         }
-        let end = Step { session, sql: self.end.1.to_owned(), is_undone: false, has_vague_count: false };
+        let end = Step { session, sql: self.end.1.to_owned(), ..Step::default() };
         steps.push((earliest.max(self.end.0), end));
         steps
     }
@@ -130,10 +106,6 @@ impl Case {
         alternatives.iter().flat_map(|it| &it.not_with).all(|name| !names.contains(name.as_str()))
     }
 
-    pub fn depends_on_locks(&self) -> bool {
-        self.alternatives().iter().any(|it| it.depends_on_locks)
-    }
-
     /// Returns the constructs of its statements and its twins.
     pub fn constructs(&self) -> Names {
         let traits = self.twins.iter().flatten().filter(|it| !it.only_changes_plans);
@@ -141,22 +113,31 @@ impl Case {
         self.alternatives().iter().filter_map(|it| it.name.as_deref()).chain(of_twins).collect()
     }
 
-    pub fn plan(&self, grammar: &Grammar, level: Isolation, wording: Wording<'_>) -> Plan {
+    pub fn written(&self, grammar: &Grammar, level: Isolation) -> WrittenCase {
+        WrittenCase {
+            constructs: self.constructs().into_iter().map(str::to_owned).collect(),
+            depends_on_locks: self.alternatives().iter().any(|it| it.depends_on_locks),
+            twins: self.twins.iter().map(|traits| self.plan(grammar, level, traits)).collect(),
+        }
+    }
+
+    fn plan(&self, grammar: &Grammar, level: Isolation, traits: &[&'static Trait]) -> Plan {
         let mut timed = Vec::new();
         for (session, transaction) in self.transactions.iter().enumerate() {
-            timed.extend(transaction.timed_steps(session, wording));
+            timed.extend(transaction.timed_steps(session, traits));
         }
         timed.sort_by_key(|(time, _)| *time);
         let begin = grammar.statements.begin.iter().map(|sql| fill_with(sql, &[("level", &level.keywords())]));
-        let filled = wording.tables.iter().zip(&self.rows).filter(|(_, rows)| !rows.is_empty());
-        let tables = &wording.tables[..self.rows.len()];
-        let reads =
-            TABLES.iter().zip(tables).map(|(name, table)| format!("SELECT '{name}' AS name, k, a, b FROM {table}"));
+        let filled = PLACEHOLDERS.iter().zip(&self.rows).filter(|(_, rows)| !rows.is_empty());
+        let tables = &PLACEHOLDERS[..self.rows.len()];
+        let sum = traits.iter().find_map(|it| it.sum.as_deref()).unwrap_or("a + b");
+        let read = |(name, table)| format!("SELECT '{name}' AS name, k, a, b, {sum} AS g FROM {table}");
+        let reads = TABLES.iter().zip(tables).map(read);
         Plan {
-            create: tables.iter().flat_map(|table| create(table, wording.traits)).collect(),
+            create: tables.iter().flat_map(|table| create(table, traits)).collect(),
             clear: tables.iter().map(|table| format!("DELETE FROM {table}")).collect(),
             fill: filled.map(|(table, rows)| insert(table, rows)).collect(),
-            begin: begin.chain(wording.traits.iter().flat_map(|it| it.begin.clone())).collect(),
+            begin: begin.chain(traits.iter().flat_map(|it| it.begin.clone())).collect(),
             steps: timed.into_iter().map(|(_, step)| step).collect(),
             dump: format!("{} ORDER BY 1, 2", Vec::from_iter(reads).join(" UNION ALL ")),
         }

@@ -5,9 +5,10 @@
 use super::{
     bench::{Alarm, Bench, Outcome, Symptom},
     case::{self, Case},
+    finding::Finding,
     grammar::{Grammar, Names},
     judge::Skip,
-    script::Finding,
+    plan::WrittenCase,
     tree::Offer,
 };
 use crate::{Database, error::Error};
@@ -83,8 +84,8 @@ impl Explorer {
             let is_reducing = matches!(self.task, Task::Reduce(_));
             if start.elapsed() < if is_reducing { FINISH_TIME } else { database.patience } {
                 self.work(database).await;
-            } else if let Task::Reduce(Reduction { case, alarm, .. }) = mem::take(&mut self.task) {
-                self.report(database, &case, &alarm);
+            } else {
+                self.give_up(database, &Error::Timeout);
             }
         }
         if !self.has_hung && self.drawn > 0 {
@@ -95,7 +96,7 @@ impl Explorer {
     async fn remove_tables(&mut self, database: &Database) -> Result<(), Error> {
         self.bench = None;
         for generation in 0..=self.generation {
-            open(database, generation).await?.remove_tables().await?;
+            Bench::open(database, generation).await?.remove_tables().await?;
         }
         Ok(())
     }
@@ -106,8 +107,7 @@ impl Explorer {
             database.journal().cases.last_error = Some(error.to_string());
             // A case that the server cannot end would come again and again.
             if !error.is_outage() {
-                database.journal().cases.abandoned += 1;
-                self.give_up(database);
+                self.give_up(database, &error);
             }
             sleep(RECONNECT_PAUSE).await;
         }
@@ -120,10 +120,10 @@ impl Explorer {
         }
     }
 
-    fn give_up(&mut self, database: &Database) {
+    fn give_up(&mut self, database: &Database, error: &Error) {
         match mem::take(&mut self.task) {
-            Task::Draw | Task::Try(_) => {}
-            Task::Confirm(..) => database.journal().cases.unrepeated += 1,
+            Task::Draw => {}
+            Task::Try(_) | Task::Confirm(..) => database.journal().cases.abandon(error),
             Task::Reduce(Reduction { case, alarm, .. }) => self.report(database, &case, &alarm),
         }
     }
@@ -133,7 +133,7 @@ impl Explorer {
         let grammar = Grammar::of(database.settings.dialect);
         match &self.task {
             Task::Draw if self.abilities.is_none() => {
-                self.abilities = Some(open(database, self.generation).await?.probe().await?);
+                self.abilities = Some(Bench::open(database, self.generation).await?.probe().await?);
             }
             Task::Draw => self.draw(database, grammar),
             Task::Try(case) => {
@@ -183,7 +183,7 @@ impl Explorer {
     fn after_try(&self, database: &Database, case: Case, outcome: Outcome) -> Task {
         let tally = &mut database.journal().cases;
         match outcome {
-            Outcome::Passed => tally.passed += 1,
+            Outcome::Passed(_) => tally.passed += 1,
             Outcome::Skipped(skip, error) => tally.skip(skip, error),
             Outcome::Alarm(Alarm { symptom, .. }) => {
                 tally.failed += 1;
@@ -202,15 +202,18 @@ impl Explorer {
         let Task::Reduce(Reduction { case, alarm, next, failures }) = &self.task else { unreachable!("it reduces") };
         let (mut smaller, next) = (case.smaller(grammar), *next);
         if *failures >= smaller.len() {
-            self.give_up(database);
+            let (case, alarm) = (case.clone(), alarm.clone());
+            self.task = Task::Draw;
+            self.report(database, &case, &alarm);
             return Ok(());
         }
-        let (next, symptom) = (next % smaller.len(), alarm.symptom.clone());
+        let (next, symptom, is_visible) = (next % smaller.len(), alarm.symptom.clone(), alarm.is_visible());
+        let is_as_good = |alarm: &Alarm| alarm.is_visible() || !is_visible;
         let case = smaller.swap_remove(next);
         // Most tries pass, and new tables cost more than a case. A crash leaves no tables to use again.
-        let mut alarm = self.alarm(database, &case, &symptom, false).await?;
+        let mut alarm = self.alarm(database, &case, &symptom, false).await?.filter(is_as_good);
         if alarm.is_some() && symptom != Symptom::Crash {
-            alarm = self.alarm(database, &case, &symptom, true).await?;
+            alarm = self.alarm(database, &case, &symptom, true).await?.filter(is_as_good);
         }
         match (alarm, &mut self.task) {
             (Some(alarm), task) => *task = Task::Reduce(Reduction { case, alarm, next, failures: 0 }),
@@ -240,14 +243,14 @@ impl Explorer {
             Some(bench) => bench,
             None => {
                 self.generation += u32::from(mem::take(&mut self.may_be_locked));
-                open(database, self.generation).await?
+                Bench::open(database, self.generation).await?
             }
         };
         if needs_new_tables {
             bench.forget_tables();
         }
         self.may_be_locked = true;
-        let outcome = bench.run(case).await;
+        let outcome = bench.run(&written(database, case)).await;
         match &outcome {
             Ok(Outcome::Alarm(Alarm { symptom: Symptom::Hang, .. })) | Err(Error::Timeout) => {}
             Ok(Outcome::Alarm(Alarm { symptom: Symptom::Crash, .. })) | Err(_) => self.may_be_locked = false,
@@ -260,12 +263,11 @@ impl Explorer {
         self.has_hung |= alarm.symptom == Symptom::Hang;
         if !self.is_known(&alarm.symptom, case) {
             self.known.push((alarm.symptom.clone(), case.constructs()));
-            Finding { database, case, alarm, number: self.known.len() }.report();
+            Finding { database, case: &written(database, case), alarm }.report();
         }
     }
 }
 
-async fn open(database: &Database, generation: u32) -> Result<Bench, Error> {
-    let server = database.servers().pop().ok_or(Error::Unfit("no server has started"))?;
-    timeout(database.patience, Bench::open(database, server.host, generation)).await.unwrap_or(Err(Error::Timeout))
+fn written(database: &Database, case: &Case) -> WrittenCase {
+    case.written(Grammar::of(database.settings.dialect), database.settings.isolation)
 }

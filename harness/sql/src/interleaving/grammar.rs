@@ -23,6 +23,25 @@ pub struct Grammar {
     pub rules: BTreeMap<String, Vec<Alternative>>,
     /// Whether twins have to agree although a statement has waited for a lock.
     pub waits_keep_meaning: bool,
+    /// Whether the server would commit each statement after a conflict by itself.
+    pub conflicts_end_transactions: bool,
+    pub scripts: ScriptStatements,
+}
+
+/// The statements around the user's scripts, which may have `{database}` and `{level}`.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ScriptStatements {
+    /// Remove all objects of the database.
+    pub empty: Vec<String>,
+    /// Undo the settings of a dump, which would change the meaning of the invariant.
+    pub after_schema: Vec<String>,
+    /// Returns the quoted name of each table.
+    pub tables: String,
+    /// Returns statements after which each sequence gives other numbers.
+    pub skip_numbers: String,
+    /// Prepare a session for a script.
+    pub session: Vec<String>,
 }
 
 #[derive(Deserialize)]
@@ -94,6 +113,8 @@ pub struct Trait {
     pub columns: String,
     pub table_options: String,
     pub schema: Vec<String>,
+    /// The column that has the sum of a and b.
+    pub sum: Option<String>,
     /// The statements at the start of each transaction.
     pub begin: Vec<String>,
 }
@@ -139,6 +160,9 @@ enum Written {
 #[serde(deny_unknown_fields)]
 struct File {
     waits_keep_meaning: Option<bool>,
+    #[serde(default)]
+    conflicts_end_transactions: bool,
+    scripts: Option<ScriptStatements>,
     statements: Option<Statements>,
     errors: Option<Errors>,
     #[serde(default)]
@@ -186,6 +210,8 @@ impl Grammar {
             traits: own.traits,
             rules,
             waits_keep_meaning: own.waits_keep_meaning.unwrap_or(true),
+            conflicts_end_transactions: own.conflicts_end_transactions,
+            scripts: own.scripts.expect("each dialect has its statements"),
         }
     }
 

@@ -1,15 +1,14 @@
 //! Compares the results of a case. A difference that a correct server may show is skipped, and counted.
 
 use super::{
-    case::{COMMIT, Step},
     grammar::ErrorKind,
+    plan::{COMMIT, SESSIONS_MAX, Step},
 };
 use crate::wire::Reply;
 use std::fmt;
 
 #[derive(Clone, Debug)]
 pub enum Answer {
-    /// Its rows are sorted, because no query promises an order.
     Done(Reply),
     Failed {
         kind: ErrorKind,
@@ -27,7 +26,15 @@ impl Answer {
         if let Answer::Failed { kind, .. } = self { Some(*kind) } else { None }
     }
 
-    pub fn ends_transaction(&self) -> bool {
+    /// No query of a grammar promises an order. The names of its columns may differ between twins.
+    pub fn sort_rows(&mut self) {
+        if let Answer::Done(reply) = self {
+            reply.rows.iter_mut().for_each(|rows| rows.sort());
+            reply.columns.clear();
+        }
+    }
+
+    pub fn is_conflict(&self) -> bool {
         matches!(self.error(), Some(ErrorKind::Conflict | ErrorKind::Deadlock))
     }
 }
@@ -87,6 +94,7 @@ pub enum Skip {
     RowsAfterWait,
     OrderOfRows,
     KnownCrash,
+    HalfScript,
 }
 
 impl Skip {
@@ -103,6 +111,7 @@ impl Skip {
             Skip::RowsAfterWait => "a statement read rows after a wait",
             Skip::OrderOfRows => "the order of the rows decided about an error",
             Skip::KnownCrash => "it has all constructs of a known crash",
+            Skip::HalfScript => "a script failed after one of its transactions had committed",
         }
     }
 }
@@ -131,7 +140,16 @@ impl Execution {
 
     /// Returns the steps of this execution and of another one side by side, for the sessions that both have.
     pub fn pairs<'a>(&'a self, other: &'a Execution) -> impl Iterator<Item = (&'a Sent, &'a Sent)> {
-        (0..super::case::SESSIONS_MAX).flat_map(|session| self.of_session(session).zip(other.of_session(session)))
+        (0..SESSIONS_MAX).flat_map(|session| self.of_session(session).zip(other.of_session(session)))
+    }
+
+    /// Returns whether another execution differs in more than its numbers of changed rows, which isolationtester does not print.
+    pub fn differs_visibly(&self, other: &Execution) -> bool {
+        let differ = |(one, other): (&Sent, &Sent)| match (&one.answer, &other.answer) {
+            (Answer::Done(one), Answer::Done(other)) => one.rows != other.rows,
+            _ => !one.agrees_with(other),
+        };
+        self.tables != other.tables || self.pairs(other).any(differ)
     }
 
     pub fn has_waits(&self) -> bool {
@@ -171,8 +189,7 @@ pub fn compare_twins(
         return Comparison::Same;
     }
     let has_waits = one.has_waits() || other.has_waits();
-    let skip = if one.pairs(other).any(|(one, other)| one.answer.ends_transaction() != other.answer.ends_transaction())
-    {
+    let skip = if one.pairs(other).any(|(one, other)| one.answer.is_conflict() != other.answer.is_conflict()) {
         Skip::OtherConflicts
     } else if one.order() != other.order() {
         Skip::OtherWaits

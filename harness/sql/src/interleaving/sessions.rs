@@ -1,18 +1,18 @@
 //! Sends the steps of several sessions in a given order. A step begins only when each earlier one has its answer, or when the
-//! server says that it waits for a lock. The steps of a session that waits are put off.
+//! server says that it waits for a lock.
 
 use super::{
-    case::{ROLLBACK, SESSIONS_MAX, Step},
     grammar::{Grammar, WaitQuery},
     judge::{Answer, Sent},
+    plan::{SESSIONS_MAX, Step},
 };
 use crate::{
-    Database,
+    Database, Login, Settings,
     error::Error,
     template::fill_with,
     wire::{Connection, Reply},
 };
-use std::{future::poll_fn, net::IpAddr, task::Poll, time::Duration};
+use std::{future::poll_fn, task::Poll, time::Duration};
 use tokio::time::{Instant, timeout};
 use whitewater_model::future::BoxFuture;
 
@@ -32,6 +32,17 @@ pub enum Trouble {
     Hang,
     /// It says nothing about the case.
     Other(Error),
+}
+
+/// Chooses the steps. `is_idle` tells which sessions await no answer.
+pub trait Order: Send {
+    fn has_next(&self, is_idle: [bool; SESSIONS_MAX]) -> bool;
+
+    /// Also returns the statements that have to come before the step.
+    fn next(&mut self, is_idle: [bool; SESSIONS_MAX]) -> (Vec<String>, Step);
+
+    /// Receives each step with its answer.
+    fn note(&mut self, sent: &mut Sent);
 }
 
 enum State {
@@ -63,8 +74,11 @@ pub struct Sessions {
     cache_end: Instant,
 }
 
-async fn connect(database: &Database, host: IpAddr, grammar: &Grammar) -> Result<Connection, Error> {
-    let mut connection = database.connect(host).await?;
+async fn connect(database: &Database, name: &str, grammar: &Grammar) -> Result<Connection, Error> {
+    let Settings { dialect, port, login, .. } = &database.settings;
+    let server = database.servers().pop().ok_or(Error::Unfit("no server has started"))?;
+    let login = Login { database: name.to_owned(), ..login.clone() };
+    let mut connection = Connection::open(*dialect, (server.host, *port).into(), &login).await?;
     for statement in &grammar.statements.session {
         match connection.query(statement).await {
             Err(error) if error.ends_session() => return Err(error),
@@ -75,17 +89,22 @@ async fn connect(database: &Database, host: IpAddr, grammar: &Grammar) -> Result
 }
 
 impl Sessions {
-    pub async fn open(database: &Database, host: IpAddr) -> Result<Sessions, Error> {
+    /// Connects to the database with this name.
+    pub async fn open(database: &Database, name: &str) -> Result<Sessions, Error> {
+        timeout(database.patience, Sessions::connect(database, name)).await.unwrap_or(Err(Error::Timeout))
+    }
+
+    async fn connect(database: &Database, name: &str) -> Result<Sessions, Error> {
         let grammar = Grammar::of(database.settings.dialect);
         let mut all = Vec::new();
         for _ in 0..SESSIONS_MAX {
-            let mut connection = connect(database, host, grammar).await?;
+            let mut connection = connect(database, name, grammar).await?;
             let id =
                 connection.query(&grammar.statements.session_id).await?.first_value().and_then(|id| id.parse().ok());
             let id = id.ok_or(Error::Unfit("the server has no number for a session"))?;
             all.push(Session { id, state: Some(State::Idle(connection)) });
         }
-        let control = connect(database, host, grammar).await?;
+        let control = connect(database, name, grammar).await?;
         Ok(Sessions { grammar, control, all, patience: database.patience, cache_end: Instant::now() + CACHE_TIME })
     }
 
@@ -94,22 +113,29 @@ impl Sessions {
         timeout(self.patience, self.control.query_all(statements)).await.unwrap_or(Err(Error::Timeout))
     }
 
-    /// Adds each step to `sent` when it begins. Each session starts with `begin`, and its last step ends its transaction.
-    pub async fn interleave(&mut self, begin: &[String], steps: &[Step], sent: &mut Vec<Sent>) -> Result<(), Trouble> {
-        assert!(sent.is_empty());
-        let mut left = steps.to_vec();
-        while let Some(position) = self.next(&left) {
-            let step = left.remove(position);
-            let is_first = sent.iter().all(|earlier| earlier.step.session != step.session);
-            self.start(if is_first { begin } else { &[] }, step, sent);
-            self.settle(&mut left, sent).await?;
+    /// Sends statements in each session, outside of its steps.
+    pub async fn ask_all(&mut self, statements: &[String]) -> Result<(), Error> {
+        for session in &mut self.all {
+            let Some(State::Idle(connection)) = &mut session.state else { unreachable!("no step runs") };
+            timeout(self.patience, connection.query_all(statements)).await.unwrap_or(Err(Error::Timeout))?;
         }
-        assert!(left.is_empty() && self.ids().is_empty());
         Ok(())
     }
 
-    fn next(&self, left: &[Step]) -> Option<usize> {
-        left.iter().position(|step| self.all[step.session].running().is_none())
+    /// Adds each step to `sent` when it begins. The last step of each session has to end its transaction.
+    pub async fn interleave(&mut self, order: &mut dyn Order, sent: &mut Vec<Sent>) -> Result<(), Trouble> {
+        assert!(sent.is_empty());
+        while order.has_next(self.idle()) {
+            let (before, step) = order.next(self.idle());
+            self.start(&before, step, sent);
+            self.settle(order, sent).await?;
+        }
+        assert!(self.ids().is_empty());
+        Ok(())
+    }
+
+    fn idle(&self) -> [bool; SESSIONS_MAX] {
+        std::array::from_fn(|session| self.all[session].running().is_none())
     }
 
     fn start(&mut self, before: &[String], step: Step, sent: &mut Vec<Sent>) {
@@ -130,19 +156,20 @@ impl Sessions {
     }
 
     /// Waits until the next step may begin, or until all have their answers.
-    async fn settle(&mut self, left: &mut Vec<Step>, sent: &mut [Sent]) -> Result<(), Trouble> {
+    async fn settle(&mut self, order: &mut dyn Order, sent: &mut [Sent]) -> Result<(), Trouble> {
         let (start, mut computing) = (Instant::now(), 0);
         while !self.ids().is_empty() {
             let pause = (start.elapsed() / 2).clamp(QUESTION_MIN, QUESTION_MAX);
             if let Ok((position, result)) = timeout(pause, self.next_answer()).await {
-                self.note_answer(position, result, left, sent)?;
+                (sent[position].answer, sent[position].answered_after) = (self.answer(result)?, sent.len() - 1);
+                order.note(&mut sent[position]);
                 continue;
             }
             let waiting = self.waiting().await?;
             for position in self.all.iter().filter(|it| waiting.contains(&it.id)).filter_map(Session::running) {
                 sent[position].has_waited = true;
             }
-            if self.ids().iter().all(|id| waiting.contains(id)) && self.next(left).is_some() {
+            if self.ids().iter().all(|id| waiting.contains(id)) && order.has_next(self.idle()) {
                 break;
             }
             if pause == QUESTION_MAX && !self.ask_for_ids(&self.grammar.statements.computing).await?.is_empty() {
@@ -184,36 +211,16 @@ impl Sessions {
         .await
     }
 
-    fn note_answer(
-        &self,
-        position: usize,
-        result: Result<Reply, Error>,
-        left: &mut Vec<Step>,
-        sent: &mut [Sent],
-    ) -> Result<(), Trouble> {
-        let answer = match result {
-            Ok(mut reply) => {
-                reply.rows.iter_mut().for_each(|rows| rows.sort());
-                Answer::Done(reply)
-            }
-            Err(Error::RolledBack) => Answer::RolledBack,
-            Err(error) if error.ends_session() => return Err(Trouble::Lost),
+    fn answer(&self, result: Result<Reply, Error>) -> Result<Answer, Trouble> {
+        match result {
+            Ok(reply) => Ok(Answer::Done(reply)),
+            Err(Error::RolledBack) => Ok(Answer::RolledBack),
+            Err(error) if error.ends_session() => Err(Trouble::Lost),
             Err(Error::Server { code, message, .. }) => {
-                Answer::Failed { kind: self.grammar.errors.kind(&code), code, message }
+                Ok(Answer::Failed { kind: self.grammar.errors.kind(&code), code, message })
             }
-            Err(error) => return Err(Trouble::Other(error)),
-        };
-        let session = sent[position].step.session;
-        // After a deadlock, MySQL would commit each further step by itself.
-        if answer.ends_transaction()
-            && let Some(next) = left.iter().position(|step| step.session == session)
-        {
-            let rollback = Step { sql: ROLLBACK.to_owned(), ..left[next].clone() };
-            left.retain(|step| step.session != session);
-            left.insert(next, rollback);
+            Err(error) => Err(Trouble::Other(error)),
         }
-        (sent[position].answer, sent[position].answered_after) = (answer, sent.len() - 1);
-        Ok(())
     }
 
     async fn waiting(&mut self) -> Result<Vec<u64>, Trouble> {

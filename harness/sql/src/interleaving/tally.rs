@@ -1,11 +1,14 @@
 //! The numbers of the cases of a run, for its coverage and its verdict.
 
 use super::judge::Skip;
-use std::collections::BTreeMap;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt::Display,
+};
 use whitewater_engine::system::Audit;
 use whitewater_model::{
     checker::Situation,
-    verdict::{Gap, GapKind, Topic},
+    verdict::{Gap, GapKind, INTEGRITY, Weight},
     words::plural,
 };
 
@@ -19,9 +22,13 @@ pub struct Tally {
     pub unrepeated: u64,
     /// The failed cases that were taken for a known finding without a reduction.
     pub unreduced: u64,
-    /// The tries that an error of Whitewater's own statements has ended.
-    pub abandoned: u64,
+    /// The error that has kept the first case from its end.
+    abandoned: Option<String>,
     pub last_error: Option<String>,
+    /// The errors that scripts have got beside others, by their files and lines.
+    pub script_errors: BTreeMap<(String, usize), String>,
+    /// The columns whose values come from sequences, clocks or chance.
+    pub masked_columns: BTreeSet<String>,
 }
 
 impl Tally {
@@ -29,13 +36,40 @@ impl Tally {
         self.skipped.entry(reason).or_insert((0, error)).0 += 1;
     }
 
+    pub fn abandon(&mut self, error: &dyn Display) {
+        self.abandoned.get_or_insert(error.to_string());
+    }
+
     pub fn judged(&self) -> u64 {
         self.passed + self.failed
     }
 
-    pub fn add_to(&self, audit: &mut Audit) {
+    /// `has_faults` tells whether a fault may have disturbed a case.
+    pub fn add_to(&self, audit: &mut Audit, has_faults: bool) {
+        self.add_situations(&mut audit.situations);
+        let mut doubts =
+            Vec::from_iter(self.abandoned.iter().map(|error| format!("not all interleavings could be run: {error}")));
+        if self.unrepeated > 0 {
+            let cases = plural(self.unrepeated, "interleaving", "interleavings");
+            doubts.push(format!("{cases} failed once, and not again on new tables"));
+        }
+        let weight = if has_faults { Weight::Remark } else { Weight::Unknown };
+        audit
+            .gaps
+            .extend(doubts.iter().map(|it| Gap::new(GapKind::Undecided { checker: INTEGRITY.to_owned() }, weight, it)));
+        if self.judged() == 0 {
+            let mut reasons =
+                self.skipped.iter().map(|(reason, (_, error))| error.as_deref().unwrap_or(reason.words()));
+            let cause = self.last_error.as_deref().or(reasons.next()).unwrap_or("the run ended before the first one");
+            audit.gaps.push(Gap::remark(GapKind::Operations, format!("no interleaving was judged: {cause}"), true));
+        } else {
+            audit.gaps.extend(self.notes().into_iter().map(|it| Gap::remark(GapKind::Operations, it, false)));
+        }
+    }
+
+    fn add_situations(&self, situations: &mut Vec<Situation>) {
         let mut add = |name: String, summary: &str, count| {
-            audit.situations.push(Situation { name, summary: summary.to_owned(), count });
+            situations.push(Situation { name, summary: summary.to_owned(), count });
         };
         for (reason, (count, error)) in &self.skipped {
             let example = error.as_ref().map(|error| format!("; the first got {error}")).unwrap_or_default();
@@ -49,18 +83,30 @@ impl Tally {
             let summary = "failed interleavings that have all constructs of an earlier one, and were not reduced";
             add("repeated failure".to_owned(), summary, self.unreduced);
         }
-        if self.unrepeated > 0 {
-            let cases = plural(self.unrepeated, "case", "cases");
-            audit.gaps.push(Gap::skipped(Topic::UnrepeatedCases, &format!(": {cases}")));
+    }
+
+    fn notes(&self) -> Vec<String> {
+        let mut notes = Vec::new();
+        let skipped: u64 = self.skipped.values().map(|(count, _)| count).sum();
+        // Some reasons are normal, so only a larger share is worth a note.
+        if let Some((reason, _)) = self.skipped.iter().max_by_key(|(_, (count, _))| count)
+            && (skipped > self.judged() || self.skipped.contains_key(&Skip::HalfScript))
+        {
+            let all = skipped + self.judged();
+            notes.push(format!(
+                "{skipped} of {all} interleavings were not judged, most often because {}",
+                reason.words()
+            ));
         }
-        if let (1.., 1.., Some(error)) = (self.judged(), self.abandoned, &self.last_error) {
-            let sentence =
-                format!("{} could not be run: {error}", plural(self.abandoned, "interleaving", "interleavings"));
-            audit.gaps.push(Gap::remark(GapKind::Operations, sentence, false));
+        for ((file, line), error) in &self.script_errors {
+            notes.push(format!(
+                "{file}, line {line}, can fail beside another script, so its caller has to handle this: {error}"
+            ));
         }
-        if self.judged() == 0 {
-            let cause = self.last_error.as_deref().unwrap_or("each one was skipped");
-            audit.gaps.push(Gap::remark(GapKind::Operations, format!("no interleaving was judged: {cause}"), true));
+        if !self.masked_columns.is_empty() {
+            let columns = Vec::from_iter(self.masked_columns.iter().cloned()).join(", ");
+            notes.push(format!("these columns differ from run to run, and were not compared: {columns}"));
         }
+        notes
     }
 }

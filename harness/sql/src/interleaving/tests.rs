@@ -1,9 +1,10 @@
 use super::{
-    case::{self, COMMIT, Case, Step},
-    grammar::{ErrorKind, Grammar, Names, TABLES},
+    case::{self, Case},
+    grammar::{ErrorKind, Grammar, Names},
     judge::{self, Answer, Comparison, Execution, Sent, Skip},
+    plan::{COMMIT, Step, WrittenCase},
     sessions::waiting_in_status,
-    tree::{Offer, Wording},
+    tree::Offer,
 };
 use crate::{Dialect, Isolation, wire::Reply};
 use proptest::{prelude::*, test_runner::RngSeed};
@@ -19,8 +20,7 @@ fn drawn(grammar: &'static Grammar, number: u64) -> Case {
 }
 
 fn steps(grammar: &Grammar, case: &Case, twin: usize) -> Vec<Step> {
-    let wording = Wording { tables: &TABLES.map(str::to_owned), traits: &case.twins[twin] };
-    case.plan(grammar, Isolation::ReadCommitted, wording).steps
+    case.written(grammar, Isolation::ReadCommitted).twins[twin].for_users().steps
 }
 
 #[test]
@@ -56,6 +56,14 @@ fn cases_have_each_construct_and_their_twins_have_the_same_order() {
 }
 
 #[test]
+fn a_stored_case_is_read_as_it_was_written() {
+    let grammar = Grammar::of(Dialect::Postgres);
+    let case = drawn(grammar, 1).written(grammar, Isolation::Serializable);
+    assert_eq!(WrittenCase::parse(&case.text()), Ok(case.clone()));
+    assert!(WrittenCase::parse(&case.text().replace("session = 1", "session = 3")).is_err());
+}
+
+#[test]
 fn a_reduction_ends_and_brings_no_new_construct() {
     for grammar in DIALECTS.map(Grammar::of) {
         for number in 0..10 {
@@ -70,7 +78,7 @@ fn a_reduction_ends_and_brings_no_new_construct() {
 }
 
 fn count(count: u64) -> Answer {
-    Answer::Done(Reply { rows: None, count: Some(count) })
+    Answer::Done(Reply { count: Some(count), ..Reply::default() })
 }
 
 fn error(kind: ErrorKind) -> Answer {
@@ -99,7 +107,7 @@ fn twins_differ_only_without_a_legal_reason() {
     for (other, expected) in [
         (execution(count(1), 1), Same),
         (execution(count(2), 2), Different),
-        (Execution { tables: Reply { rows: Some(Vec::new()), count: None }, ..waited.clone() }, Different),
+        (Execution { tables: Reply { rows: Some(Vec::new()), ..Reply::default() }, ..waited.clone() }, Different),
         (execution(error(ErrorKind::Data), 2), Different),
         (execution(count(2), 1), Skipped(Skip::OtherWaits)),
         (execution(error(ErrorKind::Conflict), 2), Skipped(Skip::OtherConflicts)),

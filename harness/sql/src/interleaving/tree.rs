@@ -1,6 +1,9 @@
 //! The choices by which a piece of SQL follows from the grammar. A reduction changes them, so each result is valid SQL.
 
-use super::grammar::{Alternative, Grammar, Names, TABLES, Trait, rule_of};
+use super::{
+    grammar::{Alternative, Grammar, Names, TABLES, Trait, rule_of},
+    plan::PLACEHOLDERS,
+};
 use crate::{selection::Rng, template::fill};
 use rand::seq::IndexedRandom;
 
@@ -25,13 +28,6 @@ impl Offer {
     pub fn has(&self, name: Option<&str>, needs: Option<&str>) -> bool {
         name.is_none_or(|name| !self.omitted.contains(name)) && needs.is_none_or(|it| self.abilities.contains(it))
     }
-}
-
-/// The names of the tables, and the traits of a twin.
-#[derive(Clone, Copy)]
-pub struct Wording<'a> {
-    pub tables: &'a [String; 2],
-    pub traits: &'a [&'static Trait],
 }
 
 impl Tree {
@@ -90,28 +86,28 @@ impl Tree {
     }
 
     /// Returns the text of each step.
-    pub fn steps(&self, wording: Wording<'_>) -> Vec<String> {
+    pub fn steps(&self, traits: &[&'static Trait]) -> Vec<String> {
         let tidy = |step: &str| Vec::from_iter(step.split_whitespace()).join(" ").replace(" )", ")");
-        self.text(wording, &[]).split(';').map(tidy).collect()
+        self.text(traits, &[]).split(';').map(tidy).collect()
     }
 
-    fn text(&self, wording: Wording<'_>, words: &[String]) -> String {
+    fn text(&self, traits: &[&'static Trait], words: &[String]) -> String {
         let Alternative { sql, forms, .. } = self.alternative();
-        let template = wording.traits.iter().find_map(|it| forms.get(&it.name)).unwrap_or(sql);
-        with_words(fill(template, &|hole| self.filling(hole, wording, words)), words)
+        let template = traits.iter().find_map(|it| forms.get(&it.name)).unwrap_or(sql);
+        with_words(fill(template, &|hole| self.filling(hole, traits, words)), words)
     }
 
     /// Returns the text of a placeholder, or of a word that one passes on.
-    fn filling(&self, hole: &str, wording: Wording<'_>, words: &[String]) -> String {
+    fn filling(&self, hole: &str, traits: &[&'static Trait], words: &[String]) -> String {
         if let Some(table) = TABLES.iter().position(|name| *name == hole) {
-            return wording.tables[table].clone();
+            return PLACEHOLDERS[table].to_owned();
         }
         let Some(position) = self.alternative().holes.iter().position(|known| known == hole) else {
             assert!(!hole.contains(' '), "a form has the placeholder `{hole}`, which its alternative lacks");
             return with_words(hole.to_owned(), words);
         };
-        let passed = Vec::from_iter(hole.split(' ').skip(1).map(|word| self.filling(word, wording, words)));
-        self.children[position].text(wording, &passed)
+        let passed = Vec::from_iter(hole.split(' ').skip(1).map(|word| self.filling(word, traits, words)));
+        self.children[position].text(traits, &passed)
     }
 }
 

@@ -31,6 +31,8 @@ pub(crate) struct Reply {
     pub rows: Option<Vec<Vec<String>>>,
     /// The number of rows that the statement has returned or changed, if the server tells it.
     pub count: Option<u64>,
+    /// The names of the columns of the rows.
+    pub columns: Vec<String>,
 }
 
 impl Reply {
@@ -66,7 +68,7 @@ impl fmt::Display for Reply {
 
 /// Writes a string in quotes, and without the padding of large values. No string of the table looks like a number.
 fn write_value(f: &mut fmt::Formatter<'_>, value: &str) -> fmt::Result {
-    if value == NULL || value.parse::<f64>().is_ok() {
+    if [NULL, "_"].contains(&value) || value.parse::<f64>().is_ok() {
         return f.write_str(value);
     }
     write!(f, "'{}'", Vec::from_iter(value.split_ascii_whitespace()).join(" "))

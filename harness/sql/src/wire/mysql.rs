@@ -73,15 +73,20 @@ pub(super) async fn query(socket: &mut Socket, sql: &str) -> Result<Reply, Error
     let mut exchange = Exchange::new(socket);
     exchange.send(&[&[Command::COM_QUERY as u8], sql.as_bytes()].concat()).await?;
     if let [OK, rest @ ..] = &exchange.next().await?[..] {
-        return Ok(Reply { rows: None, count: ParseBuf(rest).checked_eat_lenenc_int() });
+        return Ok(Reply { count: ParseBuf(rest).checked_eat_lenenc_int(), ..Reply::default() });
     }
     // The descriptions of the columns come first.
-    while exchange.next_in_list().await?.is_some() {}
+    let mut columns = Vec::new();
+    while let Some(packet) = exchange.next_in_list().await? {
+        // The catalog, the schema and two names of the table come before the name.
+        let mut fields = ParseBuf(&packet);
+        columns.push(std::iter::from_fn(|| fields.checked_eat_lenenc_str()).nth(4).map(text).unwrap_or_default());
+    }
     let mut rows = Vec::new();
     while let Some(packet) = exchange.next_in_list().await? {
         rows.push(row(ParseBuf(&packet))?);
     }
-    Ok(Reply { count: Some(rows.len() as u64), rows: Some(rows) })
+    Ok(Reply { count: Some(rows.len() as u64), rows: Some(rows), columns })
 }
 
 fn row(mut packet: ParseBuf<'_>) -> io::Result<Vec<String>> {

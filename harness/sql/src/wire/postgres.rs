@@ -57,7 +57,10 @@ pub(super) async fn query(socket: &mut Socket, sql: &str, warning: &mut Option<E
     let mut failure = None;
     loop {
         match next(socket).await {
-            Ok(Message::RowDescription(_)) => reply.rows = Some(Vec::new()),
+            Ok(Message::RowDescription(body)) => {
+                reply.rows = Some(Vec::new());
+                reply.columns = body.fields().map(|field| Ok(field.name().to_owned())).collect()?;
+            }
             Ok(Message::DataRow(body)) => reply.rows.get_or_insert_default().push(row(&body)?),
             Ok(Message::CommandComplete(body)) if body.tag()? == "ROLLBACK" && !sql.starts_with("ROLLBACK") => {
                 failure = Some(Error::RolledBack);

@@ -6,7 +6,10 @@ pub use base::{SpanRange, TestOptions};
 
 use clap::Args;
 use serde::{Deserialize, Serialize};
-use std::ops::{Deref, DerefMut};
+use std::{
+    ops::{Deref, DerefMut},
+    path::PathBuf,
+};
 use toml::Table;
 use whitewater_model::shell;
 
@@ -22,9 +25,15 @@ pub struct Options {
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     #[serde(deserialize_with = "base::name_list")]
     pub features: Option<Vec<String>>,
+    /// A folder with schema.sql and your transactions as scripts of pgbench; a SQL database runs each pair in each order
+    #[arg(long, value_name = "DIR")]
+    pub transactions: Option<PathBuf>,
+    // Only a saved test has them.
+    #[arg(skip)]
+    pub sql_cases: Option<Vec<String>>,
 }
 
-for_all_settings! { Options with base: features }
+for_all_settings! { Options with base: features transactions sql_cases }
 
 impl Options {
     /// Leaves out all options that [`TestOptions`] lacks. To change those of a user, use [`Options::with`].

@@ -137,7 +137,12 @@ impl Search<'_> {
         let (test, round) = self.recorded(&folder)?;
         let headline = self.state.finding(number).headline(&self.folder, position);
         let observed = &self.state.finding(number).cases[position].observed;
-        if !observed.symptom.is_safety() && !test.deterministic || observed.identity.case().is_some() {
+        if let Some(case) = RunDir::new(folder.join(saved::RUN)).stored_case(&observed.identity) {
+            let test = test.with_only_cases(vec![case]);
+            let round = Round { faults: Vec::new(), length: Duration::from_millis(test.time_limit_ms) };
+            return self.save_test((number, position), &test, (&round, 1));
+        }
+        if !observed.symptom.is_safety() && !test.deterministic {
             return self.save_test((number, position), &test, (&round, 1));
         }
         // The time of an outage is its start, and it needs the time after that.

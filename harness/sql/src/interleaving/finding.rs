@@ -2,24 +2,68 @@
 
 use super::{
     bench::{Alarm, Symptom, drop_tables},
-    case::{Case, Plan, ROLLBACK, SESSIONS_MAX},
     grammar::{ErrorKind, Grammar, TABLES},
     judge::{Answer, Execution, Sent},
-    tree::Wording,
+    plan::{Plan, SESSIONS_MAX, WrittenCase},
 };
 use crate::{Database, Dialect};
-use std::{fs, io, time::Instant};
+use std::{fs, io, path::Path, time::Instant};
 use whitewater_engine::system::{Damage, Excuse};
-use whitewater_model::{store::RunDir, verdict::Topic};
+use whitewater_model::{
+    store::CASE_EXTENSION,
+    verdict::{Identity, Topic},
+};
 
-const SESSIONS: [&str; SESSIONS_MAX] = ["a", "b", "c"];
+pub const SESSIONS: [&str; SESSIONS_MAX] = ["a", "b", "c"];
+
+/// A violation that needs no moment of the run.
+pub struct Failed {
+    pub property: &'static str,
+    pub excuse: Excuse,
+    /// The words that tell it from others with its property.
+    pub constructs: Vec<String>,
+    pub summary: String,
+    pub explanation: Vec<String>,
+    /// The text of each file, by its extension.
+    pub files: Vec<(&'static str, String)>,
+}
+
+impl Failed {
+    pub fn report(self, database: &Database) {
+        let Failed { property, excuse, constructs, summary, mut explanation, files } = self;
+        let identity = Identity::of_case(property, &constructs);
+        let mut shown = Vec::new();
+        for (extension, text) in files {
+            let file = database.run.case(&identity, extension).expect("it is the identity of a case");
+            if save(database, &file, &text) && extension != CASE_EXTENSION {
+                shown.push(file.strip_prefix(database.run.path()).unwrap_or(&file).display().to_string());
+            }
+        }
+        explanation.extend(
+            (!shown.is_empty()).then(|| format!("The run's folder has these steps in {}.", shown.join(" and "))),
+        );
+        let node = database.servers().pop().map(|server| server.name).unwrap_or_default();
+        let (mut journal, constructs) = (database.journal(), Some(constructs));
+        let time = journal.time(Instant::now());
+        journal.audit.damage.push(Damage { property, excuse, node, time, summary, explanation, constructs });
+    }
+}
+
+fn save(database: &Database, file: &Path, text: &str) -> bool {
+    let note = |error: &io::Error| database.journal().add_gap(Topic::UnsavedStatements, &error.to_string());
+    fs::create_dir_all(database.run.cases()).and_then(|()| fs::write(file, text)).inspect_err(note).is_ok()
+}
+
+/// Keeps the answers of a stored case, so that the user can compare them with those of the failure.
+pub fn save_passed(database: &Database, number: u32, case: &WrittenCase, execution: &Execution) {
+    let script = Script { plan: case.twins[0].for_users(), execution };
+    save(database, &database.run.cases().join(format!("passed-{number}.txt")), &script.text());
+}
 
 pub struct Finding<'a> {
     pub database: &'a Database,
-    pub case: &'a Case,
+    pub case: &'a WrittenCase,
     pub alarm: &'a Alarm,
-    /// Counts the findings of a run, from 1.
-    pub number: usize,
 }
 
 /// An execution in the words for the user, whose tables are `t` and `u`.
@@ -30,14 +74,6 @@ struct Script<'a> {
 
 impl Finding<'_> {
     pub fn report(&self) {
-        let scripts = self.scripts();
-        let mut explanation = self.explanation(&scripts);
-        let saved = self.save(&scripts);
-        let mut journal = self.database.journal();
-        match saved {
-            Ok(files) => explanation.push(format!("To repeat it without Whitewater, see {files} in the run's folder.")),
-            Err(error) => journal.add_gap(Topic::UnsavedStatements, &error.to_string()),
-        }
         let (property, excuse) = match self.alarm.symptom {
             Symptom::TwinsDiffer => ("Twins Agree", Excuse::DiskError),
             Symptom::NoSerialOrder => ("Serial Order", Excuse::DiskError),
@@ -45,19 +81,24 @@ impl Finding<'_> {
             Symptom::Crash => ("No Crash", Excuse::AnyFault),
             Symptom::Hang => ("No Hang", Excuse::AnyFault),
         };
-        let node = self.database.servers().pop().map(|server| server.name).unwrap_or_default();
-        let (summary, time) = (format!("{node} {}", self.claim()), journal.time(Instant::now()));
-        let constructs = Some(self.constructs());
-        journal.audit.damage.push(Damage { property, excuse, node, time, summary, explanation, constructs });
+        let scripts = self.scripts();
+        let mut files = match self.database.settings.dialect {
+            Dialect::Postgres => {
+                Vec::from_iter(["spec", "twin.spec"].into_iter().zip(scripts.iter().map(Script::spec)))
+            }
+            Dialect::Mysql => Vec::from_iter(["txt", "twin.txt"].into_iter().zip(scripts.iter().map(Script::text))),
+        };
+        files.push((CASE_EXTENSION, self.case.text()));
+        let (summary, explanation) = (format!("the server {}", self.claim()), self.explanation(&scripts));
+        Failed { property, excuse, constructs: self.constructs(), summary, explanation, files }.report(self.database);
     }
 
-    /// Returns the words that tell this finding from others with its symptom.
     fn constructs(&self) -> Vec<String> {
         match &self.alarm.symptom {
             Symptom::InternalError(message) => vec![message.clone()],
             // It is not reduced.
             Symptom::Hang => Vec::new(),
-            _ => self.case.constructs().into_iter().map(str::to_owned).collect(),
+            _ => self.case.constructs.clone(),
         }
     }
 
@@ -86,14 +127,9 @@ impl Finding<'_> {
             Symptom::NoSerialOrder => 0..1,
             _ => executions.len() - 1..executions.len(),
         };
-        let (grammar, tables) = (Grammar::of(self.database.settings.dialect), TABLES.map(str::to_owned));
-        let script = |position: usize| {
-            // A serial order runs in the only twin.
-            let wording =
-                Wording { tables: &tables, traits: &self.case.twins[position.min(self.case.twins.len() - 1)] };
-            let plan = self.case.plan(grammar, self.database.settings.isolation, wording);
-            Script { plan, execution: &executions[position] }
-        };
+        // A serial order runs in the only twin.
+        let plan = |position: usize| self.case.twins[position.min(self.case.twins.len() - 1)].for_users();
+        let script = |position: usize| Script { plan: plan(position), execution: &executions[position] };
         shown.map(script).collect()
     }
 
@@ -118,39 +154,39 @@ impl Finding<'_> {
         }
         lines
     }
-
-    /// Returns the names of the files.
-    fn save(&self, scripts: &[Script<'_>]) -> io::Result<String> {
-        let run: &RunDir = &self.database.run;
-        fs::create_dir_all(run.cases())?;
-        let mut names = Vec::new();
-        for (script, suffix) in scripts.iter().zip(["", "-twin"]) {
-            let (extension, text) = match self.database.settings.dialect {
-                Dialect::Postgres => ("spec", script.spec()),
-                Dialect::Mysql => ("txt", script.sentences().join("\n") + "\n"),
-            };
-            let file = run.cases().join(format!("{}{suffix}.{extension}", self.number));
-            fs::write(&file, text)?;
-            names.push(file.strip_prefix(run.path()).unwrap_or(&file).display().to_string());
-        }
-        Ok(names.join(" and "))
-    }
 }
 
 /// Returns a name such as `b2` for the second step of the second session.
-fn label(execution: &Execution, sent: &Sent) -> String {
-    format!("{}{}", SESSIONS[sent.step.session], number_in_session(execution, sent) + 1)
+fn label(all: &[Sent], sent: &Sent) -> String {
+    let earlier =
+        all.iter().take_while(|it| !std::ptr::eq(*it, sent)).filter(|it| it.step.session == sent.step.session);
+    format!("{}{}", SESSIONS[sent.step.session], earlier.count() + 1)
 }
 
-fn number_in_session(execution: &Execution, sent: &Sent) -> usize {
-    execution.of_session(sent.step.session).take_while(|it| !std::ptr::eq(*it, sent)).count()
+fn answer(all: &[Sent], position: usize) -> String {
+    let Sent { answer, answered_after, has_waited, .. } = &all[position];
+    if *answered_after > position {
+        format!("waits for {}, then {answer}", label(all, &all[*answered_after]))
+    } else if *has_waited {
+        format!("waits, then {answer}")
+    } else {
+        answer.to_string()
+    }
+}
+
+pub fn numbered_steps(all: &[Sent]) -> Vec<String> {
+    let line = |(position, sent): (usize, &Sent)| {
+        let sql = Vec::from_iter(sent.step.sql.lines().map(str::trim)).join(" ");
+        format!("{}: {sql}; -- {}", label(all, sent), answer(all, position))
+    };
+    all.iter().enumerate().map(line).collect()
 }
 
 /// Describes the first answer in which another execution differs, and its tables.
 fn differences(execution: &Execution, other: &Execution) -> String {
     let mut parts = Vec::new();
     if let Some((sent, changed)) = execution.pairs(other).find(|(one, other)| !one.agrees_with(other)) {
-        parts.push(format!("{} gets {}", label(execution, sent), changed.answer));
+        parts.push(format!("{} gets {}", label(&execution.sent, sent), changed.answer));
     }
     if execution.tables != other.tables {
         parts.push(format!("the tables end with {}", other.tables));
@@ -159,28 +195,9 @@ fn differences(execution: &Execution, other: &Execution) -> String {
 }
 
 impl Script<'_> {
-    fn sql(&self, sent: &Sent) -> &str {
-        let mut planned = self.plan.steps.iter().filter(|step| step.session == sent.step.session);
-        match planned.nth(number_in_session(self.execution, sent)) {
-            Some(step) if sent.step.sql != ROLLBACK => &step.sql,
-            _ => ROLLBACK,
-        }
-    }
-
     fn statements(&self) -> Vec<String> {
-        let steps = self.execution.sent.iter().map(|sent| self.sql(sent).to_owned());
-        self.plan.create.iter().chain(&self.plan.begin).cloned().chain(steps).collect()
-    }
-
-    fn answer(&self, position: usize) -> String {
-        let Sent { answer, answered_after, has_waited, .. } = &self.execution.sent[position];
-        if *answered_after > position {
-            format!("waits for {}, then {answer}", label(self.execution, &self.execution.sent[*answered_after]))
-        } else if *has_waited {
-            format!("waits, then {answer}")
-        } else {
-            answer.to_string()
-        }
+        let steps = self.execution.sent.iter().map(|sent| &sent.step.sql);
+        self.plan.create.iter().chain(&self.plan.begin).chain(steps).cloned().collect()
     }
 
     fn has_ended(&self) -> bool {
@@ -193,11 +210,13 @@ impl Script<'_> {
             format!("The tables: {};", [&create[..], fill].concat().join("; ")),
             format!("Each session begins with: {};", begin.join("; ")),
         ];
-        for (position, sent) in self.execution.sent.iter().enumerate() {
-            lines.push(format!("{}: {}; -- {}", label(self.execution, sent), self.sql(sent), self.answer(position)));
-        }
+        lines.extend(numbered_steps(&self.execution.sent));
         lines.extend(self.has_ended().then(|| format!("The tables end with {}.", self.execution.tables)));
         lines
+    }
+
+    fn text(&self) -> String {
+        self.sentences().join("\n") + "\n"
     }
 
     /// Returns the input for PostgreSQL's isolationtester, with the answers that Whitewater got as comments.
@@ -213,11 +232,11 @@ impl Script<'_> {
                 if number == 0 {
                     text += &format!("\nsession {name}\nsetup {{ {}; }}\n", begin.join("; "));
                 }
-                let answer = self.answer(position).replace('\n', " ");
-                text += &format!("step {} {{ {}; }}  # {answer}\n", label(self.execution, sent), self.sql(sent));
+                let answer = answer(&self.execution.sent, position).replace('\n', " ");
+                text += &format!("step {} {{ {}; }}  # {answer}\n", label(&self.execution.sent, sent), sent.step.sql);
             }
         }
-        let mut order = Vec::from_iter(self.execution.sent.iter().map(|sent| label(self.execution, sent)));
+        let mut order = Vec::from_iter(self.execution.sent.iter().map(|sent| label(&self.execution.sent, sent)));
         if self.has_ended() {
             text += &format!("\nsession reader\nstep tables {{ {dump}; }}  # {}\n", self.execution.tables);
             order.push("tables".to_owned());
