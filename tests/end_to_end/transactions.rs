@@ -30,7 +30,11 @@ const HERMITAGE: [(&str, [&str; 2], [Option<&str>; 2]); 12] = [
     ("G0", ["{set 1 11} {set 2 21} COMMIT;", "{set 1 12} {set 2 22} COMMIT;"], [None, None]),
     ("G1a", ["{set 1 101} ROLLBACK;", "{get 1} COMMIT;"], [None, COMMITTED]),
     ("G1b", ["{set 1 101} {set 1 11} COMMIT;", "{get 1} COMMIT;"], [None, COMMITTED]),
-    ("G1c", ["{set 1 11} {get 2} {only 22} COMMIT; {end}", "{set 2 22} {get 1} {only 11} COMMIT; {end}"], [None, COMMITTED]),
+    (
+        "G1c",
+        ["{set 1 11} {get 2} {only 22} COMMIT; {end}", "{set 2 22} {get 1} {only 11} COMMIT; {end}"],
+        [None, COMMITTED],
+    ),
     ("OTV", ["{set 1 11} {set 2 19} COMMIT;", "{get 1} {only 11} {get 2} COMMIT; {end}"], [None, COMMITTED]),
     (
         "PMP",
@@ -124,11 +128,16 @@ fn a_broken_invariant_goes_first_and_a_missing_transaction_is_named() {
     let take = "SELECT sum(value) AS total FROM test \\gset\n\\if :total >= 20\n\
         UPDATE test SET value = value - 20 WHERE id = 1 + :client_id;\n\\endif\n";
     let invariant = ("invariant.sql", "SELECT sum(value) FROM test HAVING sum(value) < 0");
-    for (script, said) in [(format!("BEGIN;\n{take}COMMIT;"), "it disappears at SERIALIZABLE"), (take.to_owned(), "no isolation level")] {
+    for (script, said) in
+        [(format!("BEGIN;\n{take}COMMIT;"), "it disappears at SERIALIZABLE"), (take.to_owned(), "no isolation level")]
+    {
         let out = folder();
         assert_exit(&test(POSTGRES, &[("schema.sql", TABLE), invariant, ("take.sql", &script)], out.path()), 1);
         let found = summaries(out.path());
-        assert!(matches!(&found[..], [only] if only.contains("break the invariant") && only.contains(said)), "{found:?}");
+        assert!(
+            matches!(&found[..], [only] if only.contains("break the invariant") && only.contains(said)),
+            "{found:?}"
+        );
     }
 }
 

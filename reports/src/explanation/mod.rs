@@ -391,6 +391,9 @@ fn commands(run: &Run, name: &str, violation: &ExplainedViolation) -> Vec<NextCo
     let lead = if violation.node.as_ref().is_some_and(|node| node.has_ended) { BEFORE_CRASH } else { 0 };
     let (program, name) = (run.program(), quote(name));
     let next = |shows, command: String| NextCommand { shows, command: format!("{program} {command}") };
+    if violation.is_case() {
+        return vec![next("whether it still fails", format!("replay {name}"))];
+    }
     let state = time.filter(|_| !run.is_one_machine()).map(|time| {
         let seconds = format!("{}.{:06}", time / 1_000_000_000, time % 1_000_000_000 / 1000);
         next("the state of each node", format!("explain {name} --at {seconds}"))

@@ -151,7 +151,12 @@ fn violation(violation: &ExplainedViolation, labels: &NodeLabels) -> Vec<String>
         None => row(verb(&violation.property), &format!("{}{time}{key}", violation.property), 1),
     };
     lines.extend(row("", &labels.apply(&violation.summary), 5));
-    let said = violation.said.iter().zip(["output"].into_iter().chain(std::iter::repeat("")));
+    let name = if violation.is_case() { "steps" } else { "output" };
+    let said = violation.said.iter().zip([name].into_iter().chain(std::iter::repeat("")));
+    if violation.is_case() {
+        lines.extend(said.flat_map(|(line, name)| row(name, line, usize::MAX)));
+        return lines;
+    }
     lines.extend(said.flat_map(|(line, name)| row(name, line, 3)).take(SAID_MAX));
     match (&violation.outage, &violation.node) {
         (Some(it), _) => lines.extend(outage(it, 4)),

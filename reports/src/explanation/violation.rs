@@ -29,7 +29,8 @@ pub struct ExplainedViolation {
     pub property: String,
     /// The violation in one sentence.
     pub summary: String,
-    /// The lines with which the program itself has given the reason, such as the message of a panic.
+    /// The lines with which the program itself has given the reason, such as the message of a panic. For an
+    /// interleaving of a SQL database, they are its steps and their answers.
     pub said: Vec<String>,
     /// The time in ns since the start of the run.
     pub time: Option<u64>,
@@ -49,6 +50,13 @@ pub struct ExplainedViolation {
     pub is_before_faults: bool,
     /// The likely cause, or `None` if the records do not show one.
     pub cause: Option<Cause>,
+}
+
+impl ExplainedViolation {
+    /// Returns whether it is an interleaving of a SQL database, which is reduced and needs no fault.
+    pub(super) fn is_case(&self) -> bool {
+        self.checker == whitewater_model::verdict::INTEGRITY && self.time.is_none()
+    }
 }
 
 /// The node that gave the decisive answer, or did the decisive step.
@@ -165,6 +173,9 @@ impl ExplainedViolation {
 
 /// Returns the words of a program that the summary of its violation lacks, in the order in which it has printed them.
 pub(super) fn said(origin: &Origin, violation: &Violation) -> Vec<String> {
+    if origin.identity.case().is_some() {
+        return violation.explanation.clone();
+    }
     let mut lines: Vec<&str> = Vec::new();
     // Python underlines a part of its source with a line of carets.
     let spoken = origin.said.lines().map(str::trim).filter(|line| line.contains(char::is_alphanumeric));

@@ -143,7 +143,11 @@ fn a_search_lists_its_findings_or_says_how_far_it_got() {
 #[ignore = "needs a sandbox and PostgreSQL"]
 fn a_lost_update_is_found_and_repaired() {
     let mut reader = Reader::of("transactions");
-    reader.run("--operation-timeout 10s --recovery 2m", &[1], &["it disappears at REPEATABLE READ", "In the order a, b"]);
+    reader.run(
+        "--operation-timeout 10s --recovery 2m",
+        &[1],
+        &["it disappears at REPEATABLE READ", "In the order a, b"],
+    );
     reader.run("--operation-timeout 10s --recovery 2m", &[0], &["✓ VALID"]);
     reader.finish();
 }

@@ -94,6 +94,13 @@ impl Probe {
         let [one, other] = &records[..] else { return Some("a short simulation has left no record".to_owned()) };
         one.repeats(other, None).err().map(|reason| format!("two simulations of one seed differed: {reason}"))
     }
+
+    /// Returns whether both simulations have passed, and have differed.
+    fn has_difference(&self) -> bool {
+        let passed = self.ended.iter().filter(|(_, outcome, _)| outcome.exit == Exit::Valid);
+        let records = Vec::from_iter(passed.filter_map(|(_, outcome, _)| record(outcome)));
+        matches!(&records[..], [one, other] if one.repeats(other, None).is_err())
+    }
 }
 
 pub(super) fn record(outcome: &Outcome) -> Option<Record> {
@@ -158,15 +165,11 @@ impl<'a> Search<'a> {
     fn probe(&mut self, simulated: &'a Variants, series: &mut Series) -> Result<Option<String>, Failure> {
         let mut trial = simulated.first().fail_over_trial(self.next_seed())?;
         self.prepare(&mut trial);
-        let waiting = Vec::from(["one", "other"].map(|name| {
-            trial.test.out = self.trials_folder().join(name);
-            trial.clone()
-        }));
-        // An application would lose its faults at messages, so it may take twice as long.
-        let patience = if simulated.first().system.spec().is_application() { 2 } else { 1 };
-        let mut probe = Probe::new(waiting, self.budget.total() * patience, self.budget.left());
-        series.jobs = Some(self.jobs.chosen.unwrap_or(2));
-        series.run(&mut probe)?;
+        let mut probe = self.simulate_twice(&trial, ["one", "other"], simulated, series)?;
+        // At its first start, a program often creates a cache or a folder of settings, which each later start then finds.
+        if probe.has_difference() && !self.budget.left().is_zero() && !self.is_ended() {
+            probe = self.simulate_twice(&trial, ["third", "fourth"], simulated, series)?;
+        }
         let is_over = self.budget.left().is_zero() || self.is_ended();
         let is_valid = probe.ended.iter().all(|(_, outcome, _)| outcome.exit == Exit::Valid);
         let obstacle = match probe.obstacle() {
@@ -198,6 +201,26 @@ impl<'a> Search<'a> {
         }
         self.variants = given;
         Ok(obstacle.or(self.state.real_because.take()))
+    }
+
+    fn simulate_twice(
+        &self,
+        trial: &Proposal,
+        folders: [&str; 2],
+        simulated: &Variants,
+        series: &mut Series,
+    ) -> Result<Probe, Failure> {
+        let waiting = Vec::from(folders.map(|name| {
+            let mut trial = trial.clone();
+            trial.test.out = self.trials_folder().join(name);
+            trial
+        }));
+        // An application would lose its faults at messages, so it may take twice as long.
+        let patience = if simulated.first().system.spec().is_application() { 2 } else { 1 };
+        let mut probe = Probe::new(waiting, self.budget.total() * patience, self.budget.left());
+        series.jobs = Some(self.jobs.chosen.unwrap_or(2));
+        series.run(&mut probe)?;
+        Ok(probe)
     }
 
     pub(super) fn is_simulating(&self) -> bool {

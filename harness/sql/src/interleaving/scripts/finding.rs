@@ -38,7 +38,10 @@ impl Finding<'_> {
             Some(level) => format!("it disappears at {}", level.keywords()),
             None => "no isolation level prevents that".to_owned(),
         };
-        let mut lines = vec![format!("The session a runs {first}, and the session b runs {second}.")];
+        let mut lines = vec![match first == second {
+            true => format!("The sessions a and b both run {first}."),
+            false => format!("The session a runs {first}, and the session b runs {second}."),
+        }];
         lines.extend(numbered_steps(&self.run.sent));
         lines.extend(self.evidence());
         lines.extend(self.advice());
