@@ -368,3 +368,23 @@ fn the_interleavings_of_mariadb_are_valid() {
         assert!(count_of("feature `interleavings`", &results(&latest(out.path()))) > 10);
     }
 }
+
+#[test]
+#[ignore = "needs the simulator and PostgreSQL"]
+fn a_warning_is_a_violation_only_if_it_is_about_data() {
+    for (code, exit) in [("XX001", 1), ("XX002", 0)] {
+        let sql = format!(
+            "CREATE FUNCTION tell() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN \
+               RAISE WARNING 'a page' USING ERRCODE = '{code}'; RETURN new; END $$; \
+             CREATE FUNCTION attach() RETURNS event_trigger LANGUAGE plpgsql AS $$ BEGIN \
+               CREATE TRIGGER tell BEFORE UPDATE ON ww_lists FOR EACH ROW EXECUTE FUNCTION tell(); END $$; \
+             CREATE EVENT TRIGGER attach ON ddl_command_end WHEN TAG IN ('CREATE TABLE') EXECUTE FUNCTION attach()"
+        );
+        let setup = format!("[cluster]\nsetup = ['psql', '--host=n1', '--username=postgres', '--command', \"{sql}\"]");
+        let out = folder();
+        let system = changed("postgres", out.path(), |text| format!("{text}{setup}"));
+        let load = "--variant read-committed --features none --rate 50 --time-limit 1s --nemesis none --seed 1";
+        let output = simulate(&format!("test {system} {load}"), out.path(), exit);
+        assert!(stdout(&output).contains(code), "{}", stdout(&output));
+    }
+}

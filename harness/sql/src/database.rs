@@ -121,6 +121,7 @@ pub struct Database {
     /// Whether the database for the user's scripts has been created.
     pub(crate) has_own_database: AtomicBool,
     has_faults: bool,
+    pub(crate) known_crashes: Vec<Vec<String>>,
     journal: Mutex<Journal>,
 }
 
@@ -147,6 +148,7 @@ impl Database {
             explorer: Default::default(),
             given: Given::of(test, settings.dialect),
             has_own_database: AtomicBool::new(false),
+            known_crashes: test.known_crashes.clone(),
             has_faults: !test.nemesis.is_empty(),
             journal: Mutex::new(Journal { file: run.statements(), ..Journal::default() }),
             settings,

@@ -27,6 +27,21 @@ pub(crate) enum Error {
     Abandoned(&'static str),
 }
 
+/// A notice of PostgreSQL with a code for corruption. Its statement may have succeeded.
+#[derive(Debug, thiserror::Error)]
+#[error("WARNING {code}: {message}")]
+pub(crate) struct Warning {
+    pub code: String,
+    pub message: String,
+}
+
+impl Warning {
+    /// The other code is that for indexes. A correct server also gives it for the remains of an interrupted REINDEX.
+    pub fn is_about_data(&self) -> bool {
+        self.code == "XX001"
+    }
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Class {
     /// The transaction has not committed, even if this is the answer to COMMIT.

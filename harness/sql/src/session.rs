@@ -3,11 +3,11 @@
 use crate::{
     Database, Isolation,
     catalog::Statements,
-    error::{Class, Error},
+    error::{Class, Error, Warning},
     template::fill_with,
     wire::{Connection, Reply},
 };
-use std::{net::IpAddr, sync::Arc, time::Duration};
+use std::{fmt::Display, net::IpAddr, sync::Arc, time::Duration};
 use tokio::time::{Instant, timeout_at};
 use whitewater_engine::system::{Damage, Excuse};
 use whitewater_model::{
@@ -134,15 +134,12 @@ impl Session {
         let sent = Instant::now();
         let result = timeout_at(self.deadline, connection.query(sql)).await.unwrap_or(Err(Error::Timeout));
         let mut answer = result.as_ref().map_or_else(Error::to_string, Reply::to_string);
-        let warning = match connection.warning.take() {
-            Some(Error::Server { code, message, .. }) => Some(format!("WARNING {code}: {message}")),
-            _ => None,
-        };
+        let warning = connection.warning.take();
         answer.extend(warning.iter().map(|warning| format!("; {warning}")));
         self.row = self.row.filter(|_| result.is_ok());
         self.record(sql, sent, &answer);
         if let Some(warning) = warning.filter(|_| self.database.is_prepared()) {
-            self.accuse_of_corruption(sql, &warning);
+            self.examine_warning(sql, &warning);
         }
         result
     }
@@ -184,7 +181,7 @@ impl Session {
         }
         match error.class() {
             _ if !self.database.is_prepared() => {}
-            Some(Class::Corruption) => self.accuse_of_corruption(sql, &error.to_string()),
+            Some(Class::Corruption) => self.accuse_of_corruption(sql, error, Excuse::DiskError),
             // After a restart, a replica may be at any earlier point of its log.
             _ if error.lacks_table("ww_lists") && !self.is_replica && !self.splits_reads => {
                 let claim = format!("has lost the table: {error}");
@@ -197,9 +194,18 @@ impl Session {
         }
     }
 
-    fn accuse_of_corruption(&self, sql: &str, said: &str) {
+    fn examine_warning(&self, sql: &str, warning: &Warning) {
+        if warning.is_about_data() {
+            // After a crash, the server may rightly reset a page of a map that has no log.
+            self.accuse_of_corruption(sql, warning, Excuse::AnyFault);
+        } else {
+            self.database.journal().add_gap(Topic::InternalError, &format!("{}: {warning}", self.node));
+        }
+    }
+
+    fn accuse_of_corruption(&self, sql: &str, said: &dyn Display, excuse: Excuse) {
         let explanation = vec![format!("The statement was `{sql}`.")];
-        self.accuse("No Corruption", Excuse::DiskError, &format!("reported corruption: {said}"), explanation);
+        self.accuse("No Corruption", excuse, &format!("reported corruption: {said}"), explanation);
     }
 
     /// Notes that the present transaction appends this element.

@@ -188,6 +188,7 @@ pub(crate) fn validated(
         has_one_cpu: false,
         features: Vec::new(),
         transactions: transactions.as_deref().map(crate::transactions::read).transpose()?,
+        known_crashes: Vec::new(),
         sql_cases: sql_cases.unwrap_or_default(),
         idle_nemeses: Vec::new(),
         setups: SetupUse::Own,

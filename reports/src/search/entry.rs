@@ -60,7 +60,8 @@ pub(super) fn entries(findings: &[Finding]) -> Vec<Entry<'_>> {
 }
 
 fn relation(first: &Finding, other: &Finding) -> Option<Relation> {
-    if first.is_accepted != other.is_accepted {
+    // An interleaving fails by itself, whatever else its trial has shown.
+    if first.is_accepted != other.is_accepted || [first, other].iter().any(|it| it.first().identity.case().is_some()) {
         None
     } else if first.first().identity.has_same_message(&other.first().identity) {
         Some(Relation::SameMessage)
@@ -105,7 +106,11 @@ impl Member<'_> {
 
     /// Only the first case of a finding is shrunk.
     pub fn features(&self) -> Option<String> {
-        self.finding.features.as_ref().filter(|_| self.position == 0).map(needs)
+        self.finding
+            .features
+            .as_ref()
+            .filter(|_| self.position == 0 && self.case().observed.identity.case().is_none())
+            .map(needs)
     }
 
     /// Returns the file with the statements that prove it.

@@ -42,6 +42,9 @@ pub struct RunSpec {
     /// The text of each failed interleaving that this run tries again.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub sql_cases: Vec<String>,
+    /// The constructs of each interleaving that has crashed the server in an earlier trial of a search.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub known_crashes: Vec<Vec<String>>,
     #[serde(skip_serializing_if = "SetupUse::is_own")]
     pub setups: SetupUse,
     /// The folder with the kept results of the nodes' setups, as the runner sees it.

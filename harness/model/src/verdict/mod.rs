@@ -62,6 +62,9 @@ pub const NETWORK: &str = "network";
 pub const LOGS: &str = "logs";
 pub const OWN_CHECK: &str = "own-check";
 pub const INTEGRITY: &str = "integrity";
+/// The property of that checker which an interleaving violates if it ends its connection.
+#[doc(hidden)]
+pub const NO_CRASH: &str = "No Crash";
 
 /// All that decides the verdict of a run, as `evidence.json` has it.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

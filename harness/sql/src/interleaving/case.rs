@@ -11,6 +11,8 @@ use rand::{
     seq::{IndexedRandom, SliceRandom},
 };
 
+pub const SESSIONS: [&str; 2] = ["one session", "several sessions"];
+
 /// The share of the cases at SERIALIZABLE that are compared with serial orders. The others have two twins.
 const SERIAL_SHARE: f64 = 0.8;
 /// Each step has a random time below this one, and the times give the order. An end comes up to half of it later, so that the
@@ -113,9 +115,14 @@ impl Case {
         self.alternatives().iter().filter_map(|it| it.name.as_deref()).chain(of_twins).collect()
     }
 
+    /// A bug of a single statement and a race may have the same constructs. These words tell them apart.
+    pub fn sessions(&self) -> &'static str {
+        SESSIONS[usize::from(self.transactions.len() > 1)]
+    }
+
     pub fn written(&self, grammar: &Grammar, level: Isolation) -> WrittenCase {
         WrittenCase {
-            constructs: self.constructs().into_iter().map(str::to_owned).collect(),
+            constructs: self.constructs().into_iter().chain([self.sessions()]).map(str::to_owned).collect(),
             depends_on_locks: self.alternatives().iter().any(|it| it.depends_on_locks),
             twins: self.twins.iter().map(|traits| self.plan(grammar, level, traits)).collect(),
         }

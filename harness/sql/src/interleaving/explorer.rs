@@ -25,7 +25,7 @@ const OMITTED_SHARE: f64 = 0.2;
 /// A case that has all constructs of a known finding is reduced only while reductions have had less than this share of the time.
 const REDUCING_SHARE: f64 = 0.2;
 /// A crash costs a restart, so only one in so many cases with all constructs of a known crash runs. That may be each case.
-const CRASH_STRIDE: u64 = 10;
+const CRASH_STRIDE: u64 = 50;
 /// The time for which a reduction may go on after the load.
 const FINISH_TIME: Duration = Duration::from_secs(20);
 const RECONNECT_PAUSE: Duration = Duration::from_millis(50);
@@ -51,6 +51,13 @@ struct Reduction {
     failures: usize,
 }
 
+/// A case that was reported.
+struct Known {
+    symptom: Symptom,
+    constructs: Names,
+    sessions: &'static str,
+}
+
 #[derive(Default)]
 pub struct Explorer {
     task: Task,
@@ -61,7 +68,7 @@ pub struct Explorer {
     generation: u32,
     abilities: Option<Names>,
     drawn: u64,
-    known: Vec<(Symptom, Names)>,
+    known: Vec<Known>,
     /// The time spent on reductions, and on all work.
     reducing: Duration,
     spent: Duration,
@@ -168,16 +175,28 @@ impl Explorer {
         let tables = [(); 2].map(|()| case::draw_traits(&offer, true, of_tables));
         let case = Case::draw(&offer, database.settings.isolation, &tables, &mut rng("case", self.drawn));
         self.drawn += 1;
-        if self.is_known(&Symptom::Crash, &case) && !self.drawn.is_multiple_of(CRASH_STRIDE) {
+        let constructs = case.constructs();
+        let has_all = |known: &Vec<String>| {
+            known.iter().all(|name| constructs.contains(&**name) || case::SESSIONS.contains(&&**name))
+        };
+        let may_crash = self.is_known(&Symptom::Crash, &case) || database.known_crashes.iter().any(has_all);
+        if may_crash && !self.drawn.is_multiple_of(CRASH_STRIDE) {
             database.journal().cases.skip(Skip::KnownCrash, None);
         } else {
             self.task = Task::Try(case);
         }
     }
 
+    /// Returns the findings to which a reduction of this case may lead.
+    fn known_like(&self, symptom: &Symptom, case: &Case) -> Vec<&Known> {
+        let known = self.known.iter().filter(|known| known.symptom == *symptom);
+        known
+            .filter(|it| matches!(symptom, Symptom::InternalError(_)) || it.constructs.is_subset(&case.constructs()))
+            .collect()
+    }
+
     fn is_known(&self, symptom: &Symptom, case: &Case) -> bool {
-        let mut known = self.known.iter().filter(|(known, _)| known == symptom);
-        known.any(|(_, names)| matches!(symptom, Symptom::InternalError(_)) || names.is_subset(&case.constructs()))
+        !self.known_like(symptom, case).is_empty()
     }
 
     fn after_try(&self, database: &Database, case: Case, outcome: Outcome) -> Task {
@@ -261,8 +280,12 @@ impl Explorer {
 
     fn report(&mut self, database: &Database, case: &Case, alarm: &Alarm) {
         self.has_hung |= alarm.symptom == Symptom::Hang;
-        if !self.is_known(&alarm.symptom, case) {
-            self.known.push((alarm.symptom.clone(), case.constructs()));
+        if self.known_like(&alarm.symptom, case).iter().all(|known| known.sessions != case.sessions()) {
+            self.known.push(Known {
+                symptom: alarm.symptom.clone(),
+                constructs: case.constructs(),
+                sessions: case.sessions(),
+            });
             Finding { database, case: &written(database, case), alarm }.report();
         }
     }

@@ -11,7 +11,7 @@ use std::{fs, io, path::Path, time::Instant};
 use whitewater_engine::system::{Damage, Excuse};
 use whitewater_model::{
     store::CASE_EXTENSION,
-    verdict::{Identity, Topic},
+    verdict::{Identity, NO_CRASH, Topic},
 };
 
 pub const SESSIONS: [&str; SESSIONS_MAX] = ["a", "b", "c"];
@@ -78,7 +78,7 @@ impl Finding<'_> {
             Symptom::TwinsDiffer => ("Twins Agree", Excuse::DiskError),
             Symptom::NoSerialOrder => ("Serial Order", Excuse::DiskError),
             Symptom::InternalError(_) => ("No Internal Error", Excuse::DiskError),
-            Symptom::Crash => ("No Crash", Excuse::AnyFault),
+            Symptom::Crash => (NO_CRASH, Excuse::AnyFault),
             Symptom::Hang => ("No Hang", Excuse::AnyFault),
         };
         let scripts = self.scripts();

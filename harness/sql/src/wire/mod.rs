@@ -5,7 +5,10 @@ mod postgres;
 #[cfg(test)]
 mod tests;
 
-use crate::{Dialect, error::Error};
+use crate::{
+    Dialect,
+    error::{Error, Warning},
+};
 use bytes::BytesMut;
 use std::{fmt, io, net::SocketAddr};
 use tokio::{io::AsyncReadExt, net::TcpStream};
@@ -77,8 +80,8 @@ fn write_value(f: &mut fmt::Formatter<'_>, value: &str) -> fmt::Result {
 pub(crate) struct Connection {
     dialect: Dialect,
     socket: Socket,
-    /// A warning of the last statement that tells of corruption. The statement may have succeeded.
-    pub warning: Option<Error>,
+    /// The first one since this was last taken.
+    pub warning: Option<Warning>,
 }
 
 impl Connection {

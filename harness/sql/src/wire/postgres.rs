@@ -1,7 +1,7 @@
 //! The start and the simple queries of PostgreSQL's protocol.
 
 use super::{Login, MESSAGE_BYTES_MAX, NULL, Reply, Socket, garbled, text};
-use crate::error::{Class, Error};
+use crate::error::{Class, Error, Warning};
 use bytes::BytesMut;
 use fallible_iterator::FallibleIterator;
 use postgres_protocol::{
@@ -49,7 +49,7 @@ pub(super) async fn log_in(socket: &mut Socket, Login { user, password, database
     }
 }
 
-pub(super) async fn query(socket: &mut Socket, sql: &str, warning: &mut Option<Error>) -> Result<Reply, Error> {
+pub(super) async fn query(socket: &mut Socket, sql: &str, warning: &mut Option<Warning>) -> Result<Reply, Error> {
     let mut request = BytesMut::new();
     frontend::query(sql, &mut request)?;
     socket.stream.write_all(&request).await?;
@@ -70,9 +70,8 @@ pub(super) async fn query(socket: &mut Socket, sql: &str, warning: &mut Option<E
             }
             Ok(Message::ErrorResponse(body)) => failure = Some(error(body.fields())?),
             Ok(Message::NoticeResponse(body)) => {
-                let notice = error(body.fields())?;
-                if notice.class() == Some(Class::Corruption) {
-                    warning.get_or_insert(notice);
+                if let Error::Server { class: Class::Corruption, code, message } = error(body.fields())? {
+                    warning.get_or_insert(Warning { code, message });
                 }
             }
             Ok(Message::ReadyForQuery(_)) => return failure.map_or(Ok(reply), Err),

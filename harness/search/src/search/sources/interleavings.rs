@@ -10,6 +10,7 @@ use crate::search::{
 };
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
+use whitewater_model::verdict::NO_CRASH;
 
 /// Each trial finds and reduces the frequent bugs again, so a short one would find no other.
 const LENGTH_MAX: Duration = Duration::from_secs(20);
@@ -36,6 +37,9 @@ impl Source for Interleavings {
             ..Settings::default()
         })?;
         trial.test.features = vec![feature.name.to_owned()];
+        let cases = draw.state.findings.iter().filter_map(|finding| finding.first().identity.case());
+        let crashes = cases.filter(|(property, _)| *property == NO_CRASH);
+        trial.test.known_crashes = crashes.map(|(_, names)| names.into_iter().map(str::to_owned).collect()).collect();
         self.has_begun = true;
         Ok(Some(trial))
     }

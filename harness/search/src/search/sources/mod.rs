@@ -53,7 +53,8 @@ pub(super) const SOURCES: &[Entry] = &[
     Entry::of::<answers::Answers>("answers", 3, 1, 16),
     // More than all other sources of real trials together, whose trials are several times as long.
     Entry::of::<contention::Contention>("contention", 64, 1, 64),
-    Entry::of::<interleavings::Interleavings>("interleavings", 64, 1, 64),
+    // Its trials send one statement at a time, so beside those of `contention`, each gets a small share of the CPUs.
+    Entry::of::<interleavings::Interleavings>("interleavings", 256, 1, 256),
 ];
 /// The factor for the weight of a source that has untried targets.
 const UNTRIED_FACTOR: u32 = 3;

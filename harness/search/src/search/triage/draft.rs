@@ -56,9 +56,15 @@ impl Draft {
         Draft { observed, test, round, shown_rounds, optional_nemeses }
     }
 
+    pub(super) fn is_stored_case(&self) -> bool {
+        !self.test.sql_cases.is_empty()
+    }
+
     /// Only the first round has a first start, and none can follow a node that stays down until the checks.
     fn allows_rounds(&self) -> bool {
-        !self.test.faults_at_start && !self.round.faults.iter().any(|fault| outlasts(fault, self.round.length))
+        !self.is_stored_case()
+            && !self.test.faults_at_start
+            && !self.round.faults.iter().any(|fault| outlasts(fault, self.round.length))
     }
 
     /// Returns the number of rounds for a test that has not been run.
@@ -74,6 +80,10 @@ impl Draft {
 
     /// Returns the runs that a test with so many rounds needs, at the lowest rate that fits its failures so far.
     pub(super) fn runs(&self, rounds: u32, failed: Rate) -> Runs {
+        // It sends the same statements in the same order with each seed.
+        if self.is_stored_case() && failed.shown == failed.trials {
+            return Runs { count: 1, is_reliable: failed.shown > 0 };
+        }
         let most = (LENGTH_MAX.div_duration_f64(self.round.length * rounds) as u32).clamp(RUNS_MIN, RUNS_MAX);
         let miss_of_one = 1.0 - failed.interval().0;
         match (1..=most).find(|runs| miss_of_one.powf(f64::from(*runs)) <= MISS) {

@@ -8,7 +8,7 @@ use crate::{
         Symptom,
         cause::{nemeses_before, onset},
     },
-    verdict::{Accusation, Evidence, Identity, PROCESSES},
+    verdict::{Accusation, Evidence, Identity, NO_CRASH, PROCESSES},
 };
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -50,7 +50,7 @@ impl Observed {
     }
 
     /// Returns each different symptom of a run, with its earliest violation. Consequences are left out: wrong answers
-    /// if a rule of Raft is broken, and missed limits then or if a node has ended by itself. A failed case of SQL may have ended it, too.
+    /// if a rule of Raft is broken, and missed limits then or if a node has ended by itself. A failed case of SQL may have ended it, too, and then stands for that crash.
     pub(in crate::search) fn of(evidence: &Evidence, results: &Results, variant: Option<&str>) -> Vec<Observed> {
         let mut all = Vec::<Observed>::new();
         for accusation in evidence.standing() {
@@ -61,8 +61,11 @@ impl Observed {
         }
         let has_broken_raft = all.iter().any(|it| it.identity == Identity::BrokenRaft);
         let has_cause = has_broken_raft || all.iter().any(|it| it.is_crash() || it.identity.case().is_some());
+        let has_crashing_case =
+            all.iter().any(|it| it.identity.case().is_some_and(|(property, _)| property == NO_CRASH));
         all.retain(|it| match it.identity {
             _ if !it.symptom.is_safety() => !has_cause,
+            Identity::Crash { .. } | Identity::ForbiddenLine { .. } => !has_crashing_case,
             _ if it.identity.is_overflow() => true,
             Identity::WrongAnswer { .. } | Identity::Property { .. } => !has_broken_raft,
             _ => true,

@@ -30,6 +30,10 @@ const VAIN_RUNS_MAX: u32 = 6;
 /// The greatest number of runs for all tests of a search whose budget is a number of trials.
 const ALL_RUNS_MAX: u32 = 64;
 
+fn failures_wanted(draft: &Draft) -> u32 {
+    if draft.is_stored_case() { 1 } else { FAILURES_WANTED }
+}
+
 /// The runs of a test with one number of rounds.
 #[derive(Clone, Copy, Default)]
 struct Form {
@@ -58,7 +62,7 @@ impl Candidate {
     fn needs_run(&self) -> bool {
         let Rate { shown, trials } = self.form.failed;
         let most = if shown == 0 { VAIN_RUNS_MAX } else { RUNS_MAX };
-        !self.is_closed && shown + self.running < FAILURES_WANTED && trials + self.running < most
+        !self.is_closed && shown + self.running < failures_wanted(&self.draft) && trials + self.running < most
     }
 
     /// Turns to longer runs if the short ones have ended, and are not enough.
@@ -203,7 +207,7 @@ pub(in crate::search) fn expected_time(search: &Search<'_>) -> Duration {
     let mut time = Duration::ZERO;
     for finding in search.state.findings.iter().filter(|finding| search.runs_saved_tests && !finding.is_accepted) {
         if let Some(draft) = search.triage.drafts.of(finding.first()) {
-            time += search.cost(&saved::trial(&draft.test, &draft.round, 1)) * 2 * FAILURES_WANTED;
+            time += search.cost(&saved::trial(&draft.test, &draft.round, 1)) * 2 * failures_wanted(draft);
         }
     }
     time.div_f64(search.used_jobs())
