@@ -10,6 +10,9 @@ const COMMITTED: Option<&str> = Some("READ COMMITTED");
 const REPEATABLE: Option<&str> = Some("REPEATABLE READ");
 const SERIALIZABLE: Option<&str> = Some("SERIALIZABLE");
 
+/// In PostgreSQL and in MySQL.
+type Levels = [Option<&'static str>; 2];
+
 fn test(system: &str, files: &[(&str, &str)], out: &Path) -> Output {
     let scripts = out.join("scripts");
     fs::create_dir_all(&scripts).expect("a folder");
@@ -26,7 +29,7 @@ fn summaries(out: &Path) -> Vec<String> {
 
 /// The anomalies of Martin Kleppmann's Hermitage, each with its two transactions. The levels are the first ones that prevent it
 /// according to Hermitage's table, in PostgreSQL and in MySQL. `None` is the lowest level of that server.
-const HERMITAGE: [(&str, [&str; 2], [Option<&str>; 2]); 12] = [
+const HERMITAGE: [(&str, [&str; 2], Levels); 12] = [
     ("G0", ["{set 1 11} {set 2 21} COMMIT;", "{set 1 12} {set 2 22} COMMIT;"], [None, None]),
     ("G1a", ["{set 1 101} ROLLBACK;", "{get 1} COMMIT;"], [None, COMMITTED]),
     ("G1b", ["{set 1 101} {set 1 11} COMMIT;", "{get 1} COMMIT;"], [None, COMMITTED]),
@@ -119,6 +122,31 @@ fn sequences_and_clocks_cause_no_alarm() {
         let output = test(system, &[("schema.sql", schema), ("add.sql", &script)], out.path());
         assert_exit(&output, 0);
         assert!(stdout(&output).contains("not compared"), "{}", stdout(&output));
+    }
+}
+
+#[test]
+#[ignore = "needs a sandbox and PostgreSQL"]
+fn a_choice_by_chance_is_no_race() {
+    let out = folder();
+    let script = "BEGIN; SELECT 1 + floor(random() * 2) AS id \\gset\n\
+        UPDATE test SET value = value + 1 WHERE id = :id;\n\\if :id > 2\nSELECT 1;\n\\endif\nCOMMIT;";
+    let output = test(POSTGRES, &[("schema.sql", TABLE), ("shard.sql", script)], out.path());
+    assert_exit(&output, 0);
+    let words = Vec::from_iter(stdout(&output).split_whitespace().map(str::to_owned)).join(" ");
+    assert!(words.contains("shard.sql never reached line 4;") && words.contains("no invariant.sql"), "{words}");
+}
+
+#[test]
+#[ignore = "needs a sandbox and PostgreSQL"]
+fn a_lost_time_and_a_refused_answer_are_violations() {
+    let schema = "CREATE TABLE t (id int, shipped timestamptz); INSERT INTO t VALUES (1, NULL);";
+    let save = "BEGIN; SELECT quote_nullable(shipped) AS old FROM t \\gset\nUPDATE t SET shipped = :old; COMMIT;";
+    let ship = "UPDATE t SET shipped = now();";
+    let create = "SELECT count(*) AS n FROM t WHERE id = 2 \\gset\n\\if :n = 0\nINSERT INTO t VALUES (2);\n\\endif\n\
+        SELECT id FROM t WHERE id = 2 \\gset";
+    for scripts in [&[("save.sql", save), ("ship.sql", ship)][..], &[("create.sql", create)]] {
+        assert_exit(&test(POSTGRES, &[&[("schema.sql", schema)], scripts].concat(), folder().path()), 1);
     }
 }
 

@@ -29,6 +29,9 @@ pub struct Tally {
     pub script_errors: BTreeMap<(String, usize), String>,
     /// The columns whose values come from sequences, clocks or chance.
     pub masked_columns: BTreeSet<String>,
+    /// Each script by its file, with the lines of the statements that no interleaving has reached.
+    pub untried_lines: BTreeMap<String, BTreeSet<usize>>,
+    pub has_invariant: bool,
 }
 
 impl Tally {
@@ -105,7 +108,27 @@ impl Tally {
         }
         if !self.masked_columns.is_empty() {
             let columns = Vec::from_iter(self.masked_columns.iter().cloned()).join(", ");
-            notes.push(format!("these columns differ from run to run, and were not compared: {columns}"));
+            notes.push(format!(
+                "these columns differ from run to run, and were not compared, so only an invariant shows a lost update in \
+                 them: {columns}"
+            ));
+        }
+        if self.failed == 0 && !self.untried_lines.is_empty() {
+            notes.extend(self.limits_of_scripts());
+        }
+        notes
+    }
+
+    /// A misnamed file, or a branch that never runs, would otherwise pass unseen. After a failure, a pair has orders left.
+    fn limits_of_scripts(&self) -> Vec<String> {
+        let names = Vec::from_iter(self.untried_lines.keys().cloned()).join(", ");
+        let invariant = if self.has_invariant { "with the invariant" } else { "and there is no invariant.sql" };
+        let mut notes = vec![format!("the scripts were {names}, {invariant}")];
+        for (file, lines) in self.untried_lines.iter().filter(|(_, lines)| !lines.is_empty()) {
+            let lines = Vec::from_iter(lines.iter().map(|line| format!("line {line}"))).join(", ");
+            notes.push(format!(
+                "{file} never reached {lines}; change the rows of the schema, or give that branch a script of its own"
+            ));
         }
         notes
     }

@@ -19,7 +19,7 @@ const MESSAGE_BYTES_MAX: usize = 16 << 20;
 const READ_BYTES: usize = 4096;
 /// The number of rows of a reply that its text has.
 const ROWS_SHOWN: usize = 16;
-const NULL: &str = "NULL";
+pub const NULL: &str = "NULL";
 
 #[derive(Clone, Debug)]
 pub struct Login {

@@ -27,6 +27,8 @@ pub struct ClientResult {
     pub answers: Vec<(usize, Reply)>,
     /// With the kind of the server's error, if it was one.
     pub failure: Option<(Mistake, Option<ErrorKind>)>,
+    /// Those of all statements that it has sent.
+    pub lines: Vec<usize>,
     pub transactions: u32,
     pub has_drawn: bool,
 }
@@ -52,6 +54,7 @@ impl<'a> Client<'a> {
         if self.result.failure.is_some() {
             return;
         }
+        self.result.lines.push(line);
         match (answer, role) {
             (Answer::Done(_) | Answer::RolledBack, Role::Rollback) => self.undo(),
             (Answer::Done(_), Role::Begin) => {
@@ -60,11 +63,11 @@ impl<'a> Client<'a> {
             }
             (Answer::Done(_), Role::Commit) => self.transaction = None,
             (Answer::Done(reply), role) => {
+                self.result.transactions += u32::from(self.transaction.is_none());
+                self.result.answers.push((line, reply.clone()));
                 if let Err(error) = self.set_variables(reply, &role) {
                     return self.fail((line, error), None);
                 }
-                self.result.transactions += u32::from(self.transaction.is_none());
-                self.result.answers.push((line, reply.clone()));
             }
             (failed, _) => return self.fail((line, failed.to_string()), failed.error()),
         }

@@ -1,7 +1,10 @@
 //! Compares the results of two runs of scripts, without the values that come from sequences, clocks or chance.
 
 use super::client::ClientResult;
-use crate::{interleaving::judge::Sent, wire::Reply};
+use crate::{
+    interleaving::judge::Sent,
+    wire::{NULL, Reply},
+};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// One run of one or two scripts.
@@ -26,9 +29,10 @@ impl Run {
         (0..2).filter(|session| !self.clients[*session].answers.is_empty()).collect()
     }
 
-    /// A script that has failed after a commit is in no serial order.
+    /// A script that the server has stopped after a commit is in no serial order. If the script itself has refused an answer,
+    /// that answer counts like any other.
     pub fn has_half_script(&self) -> bool {
-        self.clients.iter().any(|client| client.failure.is_some() && !client.answers.is_empty())
+        self.clients.iter().any(|client| matches!(client.failure, Some((_, Some(_)))) && !client.answers.is_empty())
     }
 
     /// Several statements may share a line.
@@ -70,7 +74,7 @@ impl Mask {
         }
     }
 
-    /// Returns the rows in sorted order, with `_` for each value that is not compared.
+    /// Returns the rows in sorted order, with `_` for each value that is not compared. No clock or sequence gives NULL.
     pub fn apply(&self, place: &Place, reply: &Reply) -> Reply {
         let mut masked = reply.clone();
         for (position, name) in reply.columns.iter().enumerate() {
@@ -79,7 +83,7 @@ impl Mask {
                     .rows
                     .iter_mut()
                     .flatten()
-                    .filter_map(|row| row.get_mut(position))
+                    .filter_map(|row| row.get_mut(position).filter(|value| *value != NULL))
                     .for_each(|it| *it = "_".into());
             }
         }

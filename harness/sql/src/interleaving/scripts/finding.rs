@@ -34,9 +34,10 @@ impl Finding<'_> {
             Failure::Invariant => ("Invariant", "break the invariant"),
         };
         let level = self.database.settings.isolation.keywords();
-        let remedy = match self.safe_level {
-            Some(level) => format!("it disappears at {}", level.keywords()),
-            None => "no isolation level prevents that".to_owned(),
+        let summary = match self.safe_level {
+            Some(safe) => format!("at {level}, {scripts} {claim}; it disappears at {}", safe.keywords()),
+            None if self.sets_level() => format!("at the isolation level that a script sets, {scripts} {claim}"),
+            None => format!("at {level}, {scripts} {claim}; no isolation level prevents that"),
         };
         let mut lines = vec![match first == second {
             true => format!("The sessions a and b both run {first}."),
@@ -49,7 +50,7 @@ impl Finding<'_> {
             property,
             excuse: Excuse::DiskError,
             constructs: vec![first.to_owned(), second.to_owned()],
-            summary: format!("at {level}, {scripts} {claim}; {remedy}"),
+            summary,
             files: vec![("txt", lines.join("\n") + "\n")],
             explanation: lines,
         };
@@ -100,8 +101,12 @@ impl Finding<'_> {
         }
     }
 
+    fn sets_level(&self) -> bool {
+        let phrases = ["isolation level", "_isolation"];
+        self.run.sent.iter().any(|sent| phrases.iter().any(|it| sent.step.sql.to_ascii_lowercase().contains(it)))
+    }
+
     fn advice(&self) -> Option<String> {
-        let sets_level = self.run.sent.iter().any(|sent| sent.step.sql.to_ascii_lowercase().contains("isolation"));
         let mut clients = self.pair.scripts.iter().zip(&self.run.clients);
         if let Some(level) = self.safe_level {
             Some(format!(
@@ -110,7 +115,7 @@ impl Finding<'_> {
             ))
         } else if self.failure == Failure::Invariant && self.serial.iter().any(|(_, serial)| serial.broken.is_some()) {
             Some("They also break it one after the other, so the cause is no race.".to_owned())
-        } else if sets_level {
+        } else if self.sets_level() {
             Some("A script sets its own isolation level, which overrides those that were tried.".to_owned())
         } else {
             let (script, client) = clients.find(|(_, client)| client.transactions > 1)?;

@@ -26,6 +26,9 @@ pub fn tokens(text: &str, dialect: Dialect) -> Result<Vec<(usize, Token)>, Mista
         } else if let Some(length) = quoted(rest, &sql, dialect).map_err(|error| (line, error))? {
             sql += &rest[..length];
             length
+        } else if first == ';' && sql.to_ascii_lowercase().trim_end().ends_with("from stdin") {
+            // The lines that follow are data, and no SQL.
+            return Err((start, "COPY FROM stdin is not supported; give pg_dump the option --inserts".to_owned()));
         } else if first == ';' || rest.starts_with("\\;") {
             tokens.extend(take(&mut sql).map(|sql| (start, sql)));
             if first == ';' { 1 } else { 2 }

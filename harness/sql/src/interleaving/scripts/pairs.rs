@@ -19,6 +19,11 @@ const LEVELS: [Isolation; 4] =
 /// Each order of the sessions whose transactions may be left at the end.
 const SERIAL_ORDERS: [&[usize]; 5] = [&[0, 1], &[1, 0], &[0], &[1], &[]];
 
+/// A script may choose by chance, as with `random()` or by the order of UUIDs. So before an accusation, each serial order runs
+/// again this often, which reveals its likely results. The interleaving runs again, too, which excludes the unlikely ones.
+const SERIAL_REPEATS: usize = 24;
+const FAILURE_REPEATS: usize = 4;
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Failure {
     NoSerialOrder,
@@ -54,6 +59,9 @@ pub async fn check_alone(database: &Database, application: &Application) -> io::
 pub async fn try_all(database: &Database, application: &Application) {
     let tried = async {
         let mut bench = Workbench::open(database, application).await?;
+        let lines = application.scripts.iter().map(|script| (script.name.clone(), script.lines()));
+        database.journal().cases.untried_lines.extend(lines);
+        database.journal().cases.has_invariant = !application.invariant.is_empty();
         for (position, first) in application.scripts.iter().enumerate() {
             for second in &application.scripts[position..] {
                 let pair = Pair { scripts: [first, second], swaps_draws: false };
@@ -93,6 +101,11 @@ async fn try_pair(database: &Database, bench: &mut Workbench<'_>, pair: Pair<'_>
             break;
         }
     }
+    // The runs at the other levels may have revealed a column that differs by chance.
+    if failure == Failure::NoSerialOrder && comparer.fits(&run) {
+        database.journal().cases.unrepeated += 1;
+        return Ok(Tried::Enough);
+    }
     let serial = Vec::from_iter(comparer.candidates(&run).map(|(sessions, serial)| (*sessions, serial)));
     Finding { database, pair, failure, run: &run, serial, mask: &comparer.mask, safe_level }.report();
     Ok(Tried::Enough)
@@ -126,6 +139,10 @@ impl Comparer<'_> {
             } else if seeks_invariant && run.broken.is_some() {
                 Some(Failure::Invariant)
             } else if seeks_order && !self.is_explained(bench, &run).await? {
+                if !self.is_repeated(bench, &made, &run).await? {
+                    self.database.journal().cases.unrepeated += u64::from(only.is_none());
+                    continue;
+                }
                 Some(Failure::NoSerialOrder)
             } else {
                 None
@@ -155,6 +172,9 @@ impl Comparer<'_> {
     fn count(&self, run: &Run, failure: Option<Failure>) {
         let tally = &mut self.database.journal().cases;
         for (script, client) in self.pair.scripts.iter().zip(&run.clients) {
+            if let Some(untried) = tally.untried_lines.get_mut(&script.name) {
+                untried.retain(|line| !client.lines.contains(line));
+            }
             if let Some((mistake, _)) = &client.failure {
                 *tally.script_errors.entry((script.name.clone(), mistake.0)).or_default() = mistake.1.clone();
             }
@@ -173,21 +193,38 @@ impl Comparer<'_> {
             .filter(move |(order, _)| order.len() == left.len() && order.iter().all(|it| left.contains(it)))
     }
 
+    fn fits(&self, run: &Run) -> bool {
+        self.candidates(run).any(|(_, serial)| self.mask.differences(run, serial).is_empty())
+    }
+
     /// A clock that shows the same time before a run and after it has shown that time during the run, too. So a serial order
     /// that runs again afterwards reveals each value from a clock that could differ.
     async fn is_explained(&mut self, bench: &mut Workbench<'_>, run: &Run) -> Result<bool, Stop> {
-        let fits = |it: &Self| it.candidates(run).any(|(_, serial)| it.mask.differences(run, serial).is_empty());
-        if fits(self) {
-            return Ok(true);
-        }
-        for sessions in Vec::from_iter(self.candidates(run).map(|(sessions, _)| *sessions)) {
-            self.mask.learn(&self.serial[sessions], &bench.serial(self.pair, sessions, true).await?);
+        let orders = Vec::from_iter(self.candidates(run).map(|(sessions, _)| *sessions));
+        let mut is_explained = self.fits(run);
+        for sessions in orders.iter().cycle().take(SERIAL_REPEATS * orders.len()) {
+            if is_explained {
+                break;
+            }
+            let again = bench.serial(self.pair, sessions, true).await?;
+            self.mask.learn(&self.serial[sessions], &again);
+            is_explained = self.fits(run) || self.mask.differences(run, &again).is_empty();
         }
         for (place, column) in &self.mask.0 {
             if let Place::Table(table) = place {
                 self.database.journal().cases.masked_columns.insert(format!("{table}.{column}"));
             }
         }
-        Ok(fits(self))
+        Ok(is_explained)
+    }
+
+    async fn is_repeated(&self, bench: &mut Workbench<'_>, choices: &[usize], run: &Run) -> Result<bool, Stop> {
+        for _ in 0..FAILURE_REPEATS {
+            let (again, _) = bench.interleaved(self.pair, choices).await?;
+            if !self.mask.differences(run, &again).is_empty() {
+                return Ok(false);
+            }
+        }
+        Ok(true)
     }
 }

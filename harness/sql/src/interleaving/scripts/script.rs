@@ -5,7 +5,7 @@ use super::{
     lexer::{Mistake, Token, is_in_name, tokens},
 };
 use crate::Dialect;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 pub const SCHEMA: &str = "schema.sql";
 pub const INVARIANT: &str = "invariant.sql";
@@ -94,9 +94,6 @@ fn statements(text: &str, dialect: Dialect) -> Result<Vec<Statement>, Mistake> {
     let mut statements = Vec::new();
     for (line, token) in tokens(text, dialect)? {
         match token {
-            Token::Sql(sql) if sql.to_ascii_lowercase().ends_with("from stdin") => {
-                return Err((line, "COPY FROM stdin is not supported; give pg_dump the option --inserts".to_owned()));
-            }
             Token::Sql(sql) => statements.push(Statement { line, sql, role: Role::Plain }),
             // pg_dump writes these for psql.
             Token::Command { text, .. } if text.starts_with("restrict ") || text.starts_with("unrestrict ") => {}
@@ -189,6 +186,21 @@ impl Script {
             ));
         }
         Ok(Script { name: name.to_owned(), body })
+    }
+
+    /// Returns the lines in which its statements begin.
+    pub fn lines(&self) -> BTreeSet<usize> {
+        let (mut lines, mut blocks) = (BTreeSet::new(), vec![&self.body]);
+        while let Some(block) = blocks.pop() {
+            for instruction in block {
+                match instruction {
+                    Instruction::Sql(statement) => _ = lines.insert(statement.line),
+                    Instruction::Set { .. } => {}
+                    Instruction::If(branches) => blocks.extend(branches.iter().map(|branch| &branch.body)),
+                }
+            }
+        }
+        lines
     }
 }
 

@@ -55,6 +55,7 @@ fn a_mistake_names_its_line_or_the_limit() {
         ("SELECT 1;\n\\if 1\n\\else\n\\elif 2\n\\endif", "line 4: \\elif has no"),
         ("\n\\if 1\nSELECT 1;", "line 2: this \\if has no"),
         ("/*\n*/\\set a 1 +", "line 2: the expression ends too early"),
+        ("\nCOPY t FROM stdin;\nO'Brien\n", "line 2: COPY FROM stdin"),
         ("\\shell ls", "line 1: `\\shell` is not supported"),
         (&format!("\\set a {}1", "(".repeat(9999)), "at most 100"),
         (&"SELECT 1;".repeat(9), "limit of 20000"),
