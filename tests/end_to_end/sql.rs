@@ -388,3 +388,19 @@ fn a_warning_is_a_violation_only_if_it_is_about_data() {
         assert!(stdout(&output).contains(code), "{}", stdout(&output));
     }
 }
+
+#[test]
+#[ignore = "needs a sandbox and PostgreSQL"]
+fn write_skew_is_reproduced_as_a_spec() {
+    let out = folder();
+    let load = "--variant repeatable-read --consistency serializable --features pauses --nemesis none --concurrency 2";
+    assert_exit(
+        &run_once(&format!("test --system postgres {load} --rate 300 --time-limit 5s {PATIENT}"), out.path()),
+        1,
+    );
+    let run = latest(out.path());
+    let violations = results(&run)["checkers"]["transactions"]["violations"].to_string();
+    let (_, file) = violations.split_once("got the same answers: see ").expect(&violations);
+    let spec = fs::read_to_string(run.join(file.split_once(".\"").expect("a sentence").0)).expect("a spec");
+    assert_eq!(spec.matches("{ COMMIT; }  # OK").count(), 2, "{spec}");
+}

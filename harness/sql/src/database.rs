@@ -6,7 +6,7 @@ use crate::{
     client::SqlClient,
     error::Error,
     interleaving::{
-        Explorer, WrittenCase,
+        Explorer, WrittenCase, proof,
         scripts::{self, Application},
         stored,
     },
@@ -27,12 +27,13 @@ use std::{
     },
     time::{Duration, Instant},
 };
+use tokio::time::timeout;
 use whitewater_engine::{
     client::{Client, ClientSpec},
     system::{Audit, Auditor, WrongSetup},
 };
 use whitewater_model::{
-    checker::replicas::Dump,
+    checker::{Violation, replicas::Dump},
     features::Feature,
     future::BoxFuture,
     lock,
@@ -42,6 +43,8 @@ use whitewater_model::{
 
 /// The time for a session that is not a client's to begin. A paused node must not keep it from the others for long.
 const CONNECT_LIMIT: Duration = Duration::from_secs(5);
+/// The verdict waits for this try, and does not depend on it.
+const REPRODUCTION_LIMIT: Duration = Duration::from_secs(20);
 
 #[derive(Clone, Debug)]
 pub struct Settings {
@@ -118,7 +121,7 @@ pub struct Database {
     explorer: tokio::sync::Mutex<Explorer>,
     /// The error is a mistake of the user.
     given: Result<Given, String>,
-    /// Whether the database for the user's scripts has been created.
+    /// Whether the database for scripts and proofs has been created.
     pub(crate) has_own_database: AtomicBool,
     has_faults: bool,
     pub(crate) known_crashes: Vec<Vec<String>>,
@@ -290,6 +293,10 @@ impl Auditor for Database {
             }
             lock(&self.replicas).iter().cloned().collect()
         })
+    }
+
+    fn reproduce(self: Arc<Self>, violation: Violation) -> BoxFuture<'static, Option<String>> {
+        Box::pin(async move { timeout(REPRODUCTION_LIMIT, proof::reproduce(&self, &violation)).await.ok()? })
     }
 
     fn so_far(&self) -> Audit {

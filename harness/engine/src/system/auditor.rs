@@ -1,7 +1,10 @@
 //! The interface to a system whose stored data can be examined while it serves.
 
 use super::BoxFuture;
-use crate::{checker::Situation, verdict::Gap};
+use crate::{
+    checker::{Situation, Violation},
+    verdict::Gap,
+};
 use std::{sync::Arc, time::Instant};
 
 /// The runner calls the first three methods in their order, and drops each endless future when its phase is over.
@@ -17,6 +20,9 @@ pub trait Auditor: Send + Sync {
 
     /// Returns the nodes that say that they are read-only.
     fn replicas(self: Arc<Self>) -> BoxFuture<'static, Vec<String>>;
+
+    /// Sends only the operations of a violation again. If they show it, returns the file with their steps.
+    fn reproduce(self: Arc<Self>, violation: Violation) -> BoxFuture<'static, Option<String>>;
 
     fn so_far(&self) -> Audit;
 }

@@ -37,8 +37,7 @@ impl Alarm {
 }
 
 pub enum Outcome {
-    /// With the execution of the first twin.
-    Passed(Execution),
+    Passed,
     /// With the error that has caused it, if there is one.
     Skipped(Skip, Option<String>),
     Alarm(Alarm),
@@ -63,6 +62,8 @@ pub struct Bench {
     /// The names of the tables of each twin, and the statements that have created them.
     tables: [[String; 2]; 2],
     created: [Vec<String>; 2],
+    /// Those of the last case, unless an alarm has them.
+    pub executions: Vec<Execution>,
 }
 
 /// A statement that hangs keeps its locks, so later cases need tables of another generation.
@@ -84,6 +85,7 @@ impl Bench {
             grammar: Grammar::of(database.settings.dialect),
             tables: table_names(generation),
             created: Default::default(),
+            executions: Vec::new(),
         })
     }
 
@@ -114,10 +116,14 @@ impl Bench {
     /// After an error, a crash or a hang, the bench has to be dropped.
     pub async fn run(&mut self, case: &WrittenCase) -> Result<Outcome, Error> {
         let mut executions = Vec::new();
-        match self.compare(case, &mut executions).await {
-            Ok(()) => Ok(Outcome::Passed(executions.swap_remove(0))),
+        let compared = self.compare(case, &mut executions).await;
+        self.executions = executions;
+        match compared {
+            Ok(()) => Ok(Outcome::Passed),
             Err(Stop::Skipped(skip, error)) => Ok(Outcome::Skipped(skip, error)),
-            Err(Stop::Symptom(symptom)) => Ok(Outcome::Alarm(Alarm { symptom, executions })),
+            Err(Stop::Symptom(symptom)) => {
+                Ok(Outcome::Alarm(Alarm { symptom, executions: std::mem::take(&mut self.executions) }))
+            }
             Err(Stop::Error(error)) => Err(error),
         }
     }

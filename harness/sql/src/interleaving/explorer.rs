@@ -202,7 +202,7 @@ impl Explorer {
     fn after_try(&self, database: &Database, case: Case, outcome: Outcome) -> Task {
         let tally = &mut database.journal().cases;
         match outcome {
-            Outcome::Passed(_) => tally.passed += 1,
+            Outcome::Passed => tally.passed += 1,
             Outcome::Skipped(skip, error) => tally.skip(skip, error),
             Outcome::Alarm(Alarm { symptom, .. }) => {
                 tally.failed += 1;

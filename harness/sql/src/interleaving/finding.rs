@@ -35,9 +35,7 @@ impl Failed {
         let mut shown = Vec::new();
         for (extension, text) in files {
             let file = database.run.case(&identity, extension).expect("it is the identity of a case");
-            if save(database, &file, &text) && extension != CASE_EXTENSION {
-                shown.push(file.strip_prefix(database.run.path()).unwrap_or(&file).display().to_string());
-            }
+            shown.extend(save(database, &file, &text).filter(|_| extension != CASE_EXTENSION));
         }
         explanation.extend(
             (!shown.is_empty()).then(|| format!("The run's folder has these steps in {}.", shown.join(" and "))),
@@ -49,15 +47,17 @@ impl Failed {
     }
 }
 
-fn save(database: &Database, file: &Path, text: &str) -> bool {
+/// Returns the name of the file within the run's folder.
+pub fn save(database: &Database, file: &Path, text: &str) -> Option<String> {
     let note = |error: &io::Error| database.journal().add_gap(Topic::UnsavedStatements, &error.to_string());
-    fs::create_dir_all(database.run.cases()).and_then(|()| fs::write(file, text)).inspect_err(note).is_ok()
+    fs::create_dir_all(database.run.cases()).and_then(|()| fs::write(file, text)).inspect_err(note).ok()?;
+    Some(file.strip_prefix(database.run.path()).unwrap_or(file).display().to_string())
 }
 
 /// Keeps the answers of a stored case, so that the user can compare them with those of the failure.
-pub fn save_passed(database: &Database, number: u32, case: &WrittenCase, execution: &Execution) {
-    let script = Script { plan: case.twins[0].for_users(), execution };
-    save(database, &database.run.cases().join(format!("passed-{number}.txt")), &script.text());
+pub fn save_answers(database: &Database, number: u32, case: &WrittenCase, execution: &Execution) {
+    let text = Script::of_case(&case.twins[0], execution).text();
+    save(database, &database.run.cases().join(format!("answers-{number}.txt")), &text);
 }
 
 pub struct Finding<'a> {
@@ -66,10 +66,12 @@ pub struct Finding<'a> {
     pub alarm: &'a Alarm,
 }
 
-/// An execution in the words for the user, whose tables are `t` and `u`.
-struct Script<'a> {
-    plan: Plan,
-    execution: &'a Execution,
+/// An execution in the words for the user.
+pub struct Script<'a> {
+    pub plan: Plan,
+    /// Remove its tables from PostgreSQL.
+    pub drop: Vec<String>,
+    pub execution: &'a Execution,
 }
 
 impl Finding<'_> {
@@ -128,8 +130,8 @@ impl Finding<'_> {
             _ => executions.len() - 1..executions.len(),
         };
         // A serial order runs in the only twin.
-        let plan = |position: usize| self.case.twins[position.min(self.case.twins.len() - 1)].for_users();
-        let script = |position: usize| Script { plan: plan(position), execution: &executions[position] };
+        let plan = |position: usize| &self.case.twins[position.min(self.case.twins.len() - 1)];
+        let script = |position: usize| Script::of_case(plan(position), &executions[position]);
         shown.map(script).collect()
     }
 
@@ -194,7 +196,12 @@ fn differences(execution: &Execution, other: &Execution) -> String {
     parts.join(", and ")
 }
 
-impl Script<'_> {
+impl<'a> Script<'a> {
+    fn of_case(plan: &Plan, execution: &'a Execution) -> Script<'a> {
+        let drop = drop_tables(Grammar::of(Dialect::Postgres), &TABLES.map(str::to_owned));
+        Script { plan: plan.for_users(), drop, execution }
+    }
+
     fn statements(&self) -> Vec<String> {
         let steps = self.execution.sent.iter().map(|sent| &sent.step.sql);
         self.plan.create.iter().chain(&self.plan.begin).chain(steps).cloned().collect()
@@ -215,17 +222,16 @@ impl Script<'_> {
         lines
     }
 
-    fn text(&self) -> String {
+    pub fn text(&self) -> String {
         self.sentences().join("\n") + "\n"
     }
 
     /// Returns the input for PostgreSQL's isolationtester, with the answers that Whitewater got as comments.
-    fn spec(&self) -> String {
+    pub fn spec(&self) -> String {
         let Plan { create, fill, begin, dump, .. } = &self.plan;
         let block = |statements: &[String]| String::from_iter(statements.iter().map(|sql| format!("  {sql};\n")));
-        let drop = drop_tables(Grammar::of(Dialect::Postgres), &TABLES.map(str::to_owned));
         let mut text = format!("setup {{\n{}{}}}\n", block(create), block(fill));
-        text += &format!("teardown {{\n  SET client_min_messages = warning;\n{}}}\n", block(&drop));
+        text += &format!("teardown {{\n  SET client_min_messages = warning;\n{}}}\n", block(&self.drop));
         for (session, name) in SESSIONS.iter().enumerate() {
             let steps = self.execution.sent.iter().enumerate().filter(|(_, sent)| sent.step.session == session);
             for (number, (position, sent)) in steps.enumerate() {

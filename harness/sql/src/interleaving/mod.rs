@@ -6,7 +6,7 @@
 //!
 //! [`grammar`], [`case`], [`plan`] and [`judge`] are pure. [`sessions`] enforces an order, [`bench`] runs a case, [`explorer`]
 //! chooses and reduces the cases, and [`finding`] writes one down. [`stored`] runs it again in a later test. [`scripts`] uses
-//! the same sessions for the user's own transactions. Races inside of a statement are out of reach.
+//! the same sessions for the user's own transactions, and [`proof`] for those of the usual workload. Races inside of a statement are out of reach.
 
 mod bench;
 mod case;
@@ -15,6 +15,7 @@ mod finding;
 mod grammar;
 mod judge;
 mod plan;
+pub(crate) mod proof;
 pub(crate) mod scripts;
 mod sessions;
 pub(crate) mod stored;

@@ -7,15 +7,16 @@ use super::{
     plan::{SESSIONS_MAX, Step},
 };
 use crate::{
-    Database, Login, Settings,
+    Database, Isolation, Login, Settings,
     error::Error,
     template::fill_with,
     wire::{Connection, Reply},
 };
-use std::{future::poll_fn, task::Poll, time::Duration};
+use std::{future::poll_fn, sync::atomic::Ordering::Relaxed, task::Poll, time::Duration};
 use tokio::time::{Instant, timeout};
 use whitewater_model::future::BoxFuture;
 
+pub const OWN_DATABASE: &str = "whitewater_scripts";
 /// The time after which the server is first asked why an answer has not come, and the longest time between two questions.
 const QUESTION_MIN: Duration = Duration::from_millis(1);
 const QUESTION_MAX: Duration = Duration::from_millis(20);
@@ -43,6 +44,16 @@ pub trait Order: Send {
 
     /// Receives each step with its answer.
     fn note(&mut self, sent: &mut Sent);
+}
+
+impl From<Trouble> for Error {
+    fn from(trouble: Trouble) -> Error {
+        match trouble {
+            Trouble::Lost => Error::Unfit("the server has ended a connection"),
+            Trouble::Hang => Error::Unfit("a statement has not ended"),
+            Trouble::Other(error) => error,
+        }
+    }
 }
 
 enum State {
@@ -94,6 +105,31 @@ impl Sessions {
         timeout(database.patience, Sessions::connect(database, name)).await.unwrap_or(Err(Error::Timeout))
     }
 
+    /// Connects to a database that Whitewater has created. The error of an existing one with that name is a refusal.
+    pub async fn open_own(database: &Database) -> Result<Sessions, Error> {
+        if !database.has_own_database.load(Relaxed) {
+            let mut sessions = Sessions::open(database, &database.settings.login.database).await?;
+            sessions.ask(&[format!("CREATE DATABASE {OWN_DATABASE}")]).await?;
+            database.has_own_database.store(true, Relaxed);
+        }
+        Sessions::open(database, OWN_DATABASE).await
+    }
+
+    /// Removes all objects of that database, and all that the sessions have kept. Gives them this level.
+    pub async fn empty_own(&mut self, level: Isolation) -> Result<(), Error> {
+        let filled = |templates: &[String]| {
+            let fill = |it: &String| fill_with(it, &[("level", &level.keywords()), ("database", &OWN_DATABASE)]);
+            Vec::from_iter(templates.iter().map(fill))
+        };
+        self.ask(&filled(&self.grammar.scripts.empty)).await?;
+        let statements = filled(&self.grammar.scripts.session);
+        for session in &mut self.all {
+            let Some(State::Idle(connection)) = &mut session.state else { unreachable!("no step runs") };
+            timeout(self.patience, connection.query_all(&statements)).await.unwrap_or(Err(Error::Timeout))?;
+        }
+        Ok(())
+    }
+
     async fn connect(database: &Database, name: &str) -> Result<Sessions, Error> {
         let grammar = Grammar::of(database.settings.dialect);
         let mut all = Vec::new();
@@ -111,15 +147,6 @@ impl Sessions {
     /// Sends statements outside of the transactions of a case.
     pub async fn ask(&mut self, statements: &[String]) -> Result<Reply, Error> {
         timeout(self.patience, self.control.query_all(statements)).await.unwrap_or(Err(Error::Timeout))
-    }
-
-    /// Sends statements in each session, outside of its steps.
-    pub async fn ask_all(&mut self, statements: &[String]) -> Result<(), Error> {
-        for session in &mut self.all {
-            let Some(State::Idle(connection)) = &mut session.state else { unreachable!("no step runs") };
-            timeout(self.patience, connection.query_all(statements)).await.unwrap_or(Err(Error::Timeout))?;
-        }
-        Ok(())
     }
 
     /// Adds each step to `sent` when it begins. The last step of each session has to end its transaction.

@@ -21,7 +21,7 @@ pub fn parse(texts: &[String]) -> Result<Vec<WrittenCase>, String> {
 pub async fn run(database: &Database, cases: &[WrittenCase]) {
     for (number, case) in (1..).zip(cases) {
         // A failure counts only if it comes again, as for a new case.
-        match (run_once(database, case, 2 * number).await, run_once(database, case, 2 * number + 1).await) {
+        match (run_once(database, case, number, 0).await, run_once(database, case, number, 1).await) {
             (Ok(Outcome::Alarm(first)), Ok(Outcome::Alarm(alarm))) if first.symptom == alarm.symptom => {
                 database.journal().cases.failed += 1;
                 Finding { database, case, alarm: &alarm }.report();
@@ -29,20 +29,21 @@ pub async fn run(database: &Database, cases: &[WrittenCase]) {
             (Err(error), _) | (_, Err(error)) => database.journal().cases.abandon(&error),
             (Ok(Outcome::Alarm(_)), _) | (_, Ok(Outcome::Alarm(_))) => database.journal().cases.unrepeated += 1,
             (_, Ok(Outcome::Skipped(skip, error))) => database.journal().cases.skip(skip, error),
-            (_, Ok(Outcome::Passed(execution))) => {
-                database.journal().cases.passed += 1;
-                finding::save_passed(database, number, case, &execution);
-            }
+            (_, Ok(Outcome::Passed)) => database.journal().cases.passed += 1,
         }
     }
 }
 
 /// After a crash, the server needs time to come back.
-async fn run_once(database: &Database, case: &WrittenCase, generation: u32) -> Result<Outcome, Error> {
+async fn run_once(database: &Database, case: &WrittenCase, number: u32, repeat: u32) -> Result<Outcome, Error> {
     let start = Instant::now();
     loop {
-        match Bench::open(database, generation).await {
-            Ok(mut bench) => return bench.run(case).await,
+        match Bench::open(database, 2 * number + repeat).await {
+            Ok(mut bench) => {
+                let outcome = bench.run(case).await;
+                bench.executions.first().inspect(|it| finding::save_answers(database, number, case, it));
+                return outcome;
+            }
             Err(error) if error.is_outage() && start.elapsed() < database.patience => sleep(RECONNECT_PAUSE).await,
             Err(error) => return Err(error),
         }

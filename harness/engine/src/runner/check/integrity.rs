@@ -1,7 +1,7 @@
 //! The checker `integrity`: the audits of a system find no damage that the faults do not explain.
 
 use crate::{
-    checker::{Violation, Witness},
+    checker::{Results, Violation, Witness},
     history::Fault,
     nemesis::{FaultKind, Need, Purpose},
     runner::{test_run::TestRun, workload::clients::told},
@@ -10,11 +10,32 @@ use crate::{
     verdict::{Gap, INTEGRITY, Identity, Judged, Origin, Topic, Weight},
     words::plural,
 };
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
+
+/// Each try takes a fraction of a second.
+const REPRODUCTIONS_MAX: usize = 8;
 
 impl TestRun<'_> {
     pub(in crate::runner) fn auditor(&self) -> Option<Arc<dyn Auditor>> {
         self.system.capabilities().inspector.auditor().filter(|_| self.test.has_clients())
+    }
+
+    /// Adds a sentence to each of the first violations that its operations show by themselves. A simulation is left as it is,
+    /// because it repeats as a whole.
+    pub(in crate::runner) async fn reproduce_violations(&self, results: &mut Results) {
+        let Some(auditor) = self.auditor().filter(|_| !self.test.deterministic && self.test.nodes == 1) else { return };
+        let mut shown = BTreeSet::new();
+        for violation in results.checkers.values_mut().flat_map(|it| &mut it.violations).take(REPRODUCTIONS_MAX) {
+            if !shown.contains(&violation.property)
+                && !self.is_interrupted()
+                && let Some(file) = Arc::clone(&auditor).reproduce(violation.clone()).await
+            {
+                shown.insert(violation.property.clone());
+                violation
+                    .explanation
+                    .push(format!("Sent again by themselves, these transactions got the same answers: see {file}."));
+            }
+        }
     }
 
     /// Returns a gap unless each of these nodes has had its last audit.

@@ -55,6 +55,7 @@ impl TestRun<'_> {
         if Exit::of(&results) == Exit::BadInput {
             return Err(RunError::Refused(judge(&Evidence { promise: None, ..evidence }).reason));
         }
+        Box::pin(self.reproduce_violations(&mut results)).await;
         for (name, result) in results.checkers.iter().filter(|(name, result)| !is_irrelevant(self.test, name, result)) {
             self.watchers.tell(&RunEvent::Judged { name: name.clone(), result: result.clone() });
         }

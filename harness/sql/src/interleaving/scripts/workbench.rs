@@ -11,14 +11,11 @@ use crate::{
     error::Error,
     interleaving::{
         grammar::{Grammar, ScriptStatements},
-        sessions::{Sessions, Trouble},
+        sessions::{OWN_DATABASE, Sessions},
     },
-    template::fill_with,
     wire::Reply,
 };
-use std::sync::atomic::Ordering::Relaxed;
 
-const DATABASE: &str = "whitewater_scripts";
 /// Each run reads all rows, and a failure shows them.
 const ROWS_MAX: usize = 10_000;
 
@@ -48,18 +45,11 @@ pub struct Workbench<'a> {
 
 impl<'a> Workbench<'a> {
     pub async fn open(database: &Database, application: &'a Application) -> Result<Workbench<'a>, Stop> {
-        if !database.has_own_database.load(Relaxed) {
-            let mut sessions = Sessions::open(database, &database.settings.login.database).await?;
-            match sessions.ask(&[format!("CREATE DATABASE {DATABASE}")]).await {
-                Err(error) if !error.ends_session() => {
-                    return Err(Stop::Mistake(format!("the scripts need a new database, named {DATABASE}: {error}")));
-                }
-                created => created?,
-            };
-            database.has_own_database.store(true, Relaxed);
-        }
-        let (sessions, statements) =
-            (Sessions::open(database, DATABASE).await?, &Grammar::of(database.settings.dialect).scripts);
+        let sessions = Sessions::open_own(database).await.map_err(|error| match error.ends_session() {
+            true => Stop::Server(error),
+            false => Stop::Mistake(format!("the scripts need a new database, named {OWN_DATABASE}: {error}")),
+        })?;
+        let statements = &Grammar::of(database.settings.dialect).scripts;
         Ok(Workbench { application, sessions, statements, level: database.settings.isolation })
     }
 
@@ -79,11 +69,7 @@ impl<'a> Workbench<'a> {
         let client = |session| Client::new(pair.scripts[session], session, pair.swaps_draws && session == 1);
         let mut order = ChosenOrder::new([0, 1].map(|it| sessions.contains(&it).then(|| client(it))), choices);
         let mut run = Run::default();
-        self.sessions.interleave(&mut order, &mut run.sent).await.map_err(|trouble| match trouble {
-            Trouble::Lost => Error::Unfit("the server has ended a connection"),
-            Trouble::Hang => Error::Unfit("a statement has not ended"),
-            Trouble::Other(error) => error,
-        })?;
+        self.sessions.interleave(&mut order, &mut run.sent).await.map_err(Error::from)?;
         run.clients = order.clients.map(|client| client.map(|it| it.result).unwrap_or_default());
         for name in self.sessions.ask(std::slice::from_ref(&self.statements.tables)).await?.rows().concat() {
             let rows = self.sessions.ask(&[format!("SELECT * FROM {name} LIMIT {}", ROWS_MAX + 1)]).await?;
@@ -104,18 +90,12 @@ impl<'a> Workbench<'a> {
     }
 
     async fn reset(&mut self, skips_numbers: bool) -> Result<(), Stop> {
-        let filled = |templates: &[String]| {
-            let fill =
-                |template: &String| fill_with(template, &[("level", &self.level.keywords()), ("database", &DATABASE)]);
-            Vec::from_iter(templates.iter().map(fill))
-        };
-        let (empty, session) = (filled(&self.statements.empty), filled(&self.statements.session));
-        self.sessions.ask(&empty).await?;
+        self.sessions.empty_own(self.level).await?;
         let schema = Vec::from_iter(self.application.schema.iter().map(|statement| statement.sql.clone()));
         // The lexer may split the body of a function. Only one message with all statements is sure to have it whole.
         if let Err(error) = self.sessions.ask(&schema).await {
             self.sessions.ask(&["ROLLBACK".to_owned()]).await?;
-            self.sessions.ask(&empty).await?;
+            self.sessions.empty_own(self.level).await?;
             for statement in &self.application.schema {
                 self.ask(SCHEMA, statement).await?;
             }
@@ -129,7 +109,7 @@ impl<'a> Workbench<'a> {
                 self.sessions.ask(&[statement]).await?;
             }
         }
-        Ok(self.sessions.ask_all(&session).await?)
+        Ok(())
     }
 
     async fn ask(&mut self, file: &str, Statement { line, sql, .. }: &Statement) -> Result<Reply, Stop> {
