@@ -48,6 +48,10 @@ pub struct Fingerprint {
     pub hides_rdrand: bool,
     /// The reason why the run cannot be repeated, if the simulator knows one.
     pub inexact: Option<String>,
+    /// Whether a signal from outside has asked the run to end. The run may have been past its last check for that.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_interrupted: bool,
     /// The first thread that the simulator has slowed down notably, with the reason.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub slowed: Option<String>,

@@ -21,8 +21,7 @@ use whitewater_search::{
     shrink::in_named_calls,
 };
 
-/// The numbers of faults that an entry names, and that count as few.
-const FAULTS_MAX: usize = 2;
+/// The number of faults that an entry names.
 const FEW_FAULTS: usize = 4;
 
 /// A case of a finding.
@@ -131,6 +130,7 @@ impl Member<'_> {
             None => (results.faults, self.case().observed.time),
         };
         faults.retain(|fault| fault.started.is_some_and(|start| time.is_none_or(|time| start <= time)));
+        faults.sort_by_key(|fault| fault.started);
         let kinds = Vec::from_iter(BTreeSet::from_iter(faults.iter().map(|fault| fault.nemesis.clone())));
         let number = plural(faults.len() as u64, "fault", "faults");
         // A finding counts as shrunk once its nemeses are known.
@@ -138,11 +138,11 @@ impl Member<'_> {
         let doubt = if is_minimal { "" } else { "; it may not need them all" };
         let mut words = match faults.len() {
             0 => "without a fault".to_owned(),
-            1..=FAULTS_MAX => format!("after {number}: {}{doubt}", Vec::from_iter(faults.iter().map(named)).join("; ")),
+            1..=FEW_FAULTS => format!("after {number}: {}{doubt}", Vec::from_iter(faults.iter().map(named)).join("; ")),
             _ => format!("after {number} ({}){doubt}", listed(&kinds)),
         };
         let in_calls = in_named_calls(&faults, &self.headline(search));
-        if faults.len() > FAULTS_MAX && in_calls.len() <= FEW_FAULTS {
+        if faults.len() > FEW_FAULTS && in_calls.len() <= FEW_FAULTS {
             for of_call in in_calls.chunk_by(|(_, one), (_, other)| one == other) {
                 let names = Vec::from_iter(of_call.iter().map(|(fault, _)| named(fault)));
                 words += &format!("; during the call {}: {}", of_call[0].1, names.join("; "));

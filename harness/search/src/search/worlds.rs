@@ -260,8 +260,10 @@ impl<'a> Search<'a> {
             None if outcome.exit == Exit::Trouble && outcome.results.is_none() => Some(outcome.reason.clone()),
             trouble => trouble.map(|it| it.sentence.clone()),
         };
-        let inexact = record(&outcome).and_then(|it| it.fingerprint?.inexact).filter(|_| !is_interrupted);
-        let inexact = inexact.map(|reason| format!("a simulation was not exact: {reason}"));
+        let fingerprint =
+            record(&outcome).and_then(|it| it.fingerprint).filter(|it| !is_interrupted && !it.is_interrupted);
+        let inexact =
+            fingerprint.and_then(|it| it.inexact).map(|reason| format!("a simulation was not exact: {reason}"));
         if failure.is_some() && outcome.exit == Exit::Violation {
             outcome.results.iter_mut().for_each(|results| results.obstacles.trouble = None);
         } else if failure.is_some() {
