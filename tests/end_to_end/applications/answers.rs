@@ -48,7 +48,8 @@ fn each_answer_reaches_its_client_and_has_its_effect_in_real_runs_and_simulation
 #[ignore = "needs a sandbox, Python and curl"]
 fn a_driver_may_pass_on_the_error_that_it_was_told_and_no_other() {
     let with_driver = |text| with_scripts(&[("serial_driver_a", text)]).faults(&[&at("POST /*", LASTING_500)]);
-    with_driver("curl -X POST http://n1:8080/order").simulate(OPTIONS, 0);
+    let said = with_driver("curl -X POST http://n1:8080/order").simulate(OPTIONS, 0);
+    assert_has(&said, &["do not count if they name the error of a fault", "returned error: 500"]);
     let wrong = "curl -X POST http://n1:8080/order || { echo order 500 is lost; exit 1; }";
     let said = with_driver(wrong).simulate(OPTIONS, 1);
     assert_has(&said, &["order 500 is lost"]);
@@ -62,6 +63,7 @@ fn a_failed_check_that_quotes_a_told_error_is_undecided_unless_it_is_expected() 
     for report in [
         "echo AssertionError: lost, $error".to_owned(),
         "echo FAIL: lost, $error".to_owned(),
+        "echo Failed: lost, $error".to_owned(),
         format!(r#"echo "{junit}" >"$WHITEWATER_JUNIT""#),
     ] {
         let driver = format!("error=$(curl -X POST http://n1:8080/order 2>&1) || {{ {report}; exit 1; }}");

@@ -33,6 +33,9 @@ pub enum Topic {
     ExcusedTests {
         command: String,
     },
+    ToldError {
+        command: String,
+    },
     UnfinishedJunit {
         command: String,
     },
@@ -165,6 +168,9 @@ impl fmt::Display for Topic {
             }
             Topic::ExcusedTests { command } => {
                 &format!("failed tests of {command} do not count, because the command was excused")
+            }
+            Topic::ToldError { command } => {
+                &format!("failures of {command} do not count if they name the error of a fault")
             }
             Topic::UnfinishedJunit { command } => {
                 &format!("{command} has left a JUnit file unfinished, which may lack failed tests")

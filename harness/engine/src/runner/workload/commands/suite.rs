@@ -12,7 +12,7 @@ use super::{
 };
 use crate::{
     history::Outcome,
-    lock,
+    lock, mask,
     outcome::Completion,
     runner::recovery::measure::{Answer, Failure},
     test::{CommandKind, Commands},
@@ -46,6 +46,8 @@ pub(super) struct Suites {
     undecided: BTreeMap<String, String>,
     /// The commands that were excused, each with the tests that had failed in them.
     excused: BTreeMap<String, BTreeSet<String>>,
+    /// For each command, the errors that only the error of a fault has excused, by their masked lines.
+    told: BTreeMap<String, BTreeMap<String, String>>,
     /// The commands that were excused, and have left an unreadable file.
     unfinished: BTreeSet<String>,
     /// By the command, and by its node if it runs on one.
@@ -63,6 +65,11 @@ impl Suites {
                 topic,
                 &format!(": {}", some_of(&Vec::from_iter(tests.iter().map(String::as_str)))),
             ));
+        }
+        for (name, errors) in &self.told {
+            let quoted = Vec::from_iter(errors.values().map(|error| format!("`{error}`")));
+            let examples = some_of(&Vec::from_iter(quoted.iter().map(String::as_str)));
+            gaps.push(Gap::skipped(Topic::ToldError { command: name.clone() }, &format!(": {examples}")));
         }
         for name in &self.unfinished {
             gaps.push(Gap::skipped(Topic::UnfinishedJunit { command: name.clone() }, ""));
@@ -269,6 +276,7 @@ impl Started<'_> {
             if let Some(check) = errors.iter().find(|error| self.is_check_with_told_error(error)) {
                 doubt.get_or_insert(doubt_about_check(&self.name, &check.summary));
             }
+            errors.iter().for_each(|error| self.note_if_told(error));
             return finished.excuse(Rule::Expected);
         };
         // The verdict might quote the expected error otherwise.
@@ -283,7 +291,10 @@ impl Started<'_> {
         for test in tests.iter().filter(|test| test.has_failed()) {
             match errors::judge(test, tests, |error| self.expects(error)) {
                 Judgement::Expected => {
-                    let strict = errors::judge(test, tests, |error| !self.is_check_with_told_error(error));
+                    let strict = errors::judge(test, tests, |error| {
+                        self.note_if_told(error);
+                        !self.is_check_with_told_error(error)
+                    });
                     if let Judgement::Unexpected(check, _) | Judgement::Unclear(check) = strict {
                         findings.doubt.get_or_insert(doubt_about_check(&test.name, &check));
                     }
@@ -321,7 +332,20 @@ impl Started<'_> {
     /// Returns whether an expected error is a failed check that only a fault's error excuses. The check may have demanded
     /// success, or found wrong data after that error.
     fn is_check_with_told_error(&self, expected: &Error) -> bool {
-        expected.is_failed_check() && !expected.lines().any(|line| self.is_listed_by_user(line))
+        expected.is_failed_check() && self.is_only_told(expected)
+    }
+
+    fn is_only_told(&self, expected: &Error) -> bool {
+        !expected.lines().any(|line| self.is_listed_by_user(line))
+    }
+
+    /// No rule can tell whether a program's own sentence passes the error on, or reports wrong data. So the user sees it.
+    fn note_if_told(&self, expected: &Error) {
+        if self.is_only_told(expected) {
+            let told = &mut lock(&self.runner.state).suites.told;
+            let errors = told.entry(self.name.clone()).or_default();
+            errors.entry(mask::masked(&expected.summary)).or_insert_with(|| expected.summary.clone());
+        }
     }
 
     /// Returns the errors that a fault may have told this driver, or the service that it uses.

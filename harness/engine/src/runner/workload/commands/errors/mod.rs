@@ -29,6 +29,8 @@ const QUOTATIONS: [&str; 5] = [
 ];
 /// The lines with which scripts report a failed check.
 const FAILED_CHECKS: [&str; 3] = ["FAIL*", "--- FAIL*", "not ok*"];
+/// The start of the message of `pytest.fail`.
+const PYTEST_FAILURE: &str = "Failed: ";
 /// The types and messages that runners give to any failure, in lower case.
 const PLACEHOLDERS: [&str; 6] = ["", "failed", "failure", "testcodefailure", "hookfailed", "test failure*"];
 
@@ -59,7 +61,7 @@ impl Error {
 
     /// Returns whether the script itself has judged something to be wrong, and does not only pass an error on.
     pub fn is_failed_check(&self) -> bool {
-        self.is_assertion || is_among(&FAILED_CHECKS, &self.summary)
+        self.is_assertion || is_among(&FAILED_CHECKS, &self.summary) || self.summary.starts_with(PYTEST_FAILURE)
     }
 
     /// Returns the lines of which a pattern has to match one.
