@@ -122,8 +122,8 @@ impl Tally {
     /// A misnamed file, or a branch that never runs, would otherwise pass unseen. After a failure, a pair has orders left.
     fn limits_of_scripts(&self) -> Vec<String> {
         let names = Vec::from_iter(self.untried_lines.keys().cloned()).join(", ");
-        let invariant = if self.has_invariant { "with the invariant" } else { "and there is no invariant.sql" };
-        let mut notes = vec![format!("the scripts were {names}, {invariant}")];
+        let invariant = if self.has_invariant { "an" } else { "no" };
+        let mut notes = vec![format!("the folder has {invariant} invariant.sql, and these scripts: {names}")];
         for (file, lines) in self.untried_lines.iter().filter(|(_, lines)| !lines.is_empty()) {
             let lines = Vec::from_iter(lines.iter().map(|line| format!("line {line}"))).join(", ");
             notes.push(format!(
