@@ -53,10 +53,13 @@ class Spec:
         return spec
 
     def fits(self) -> bool:
-        """Leaves out the markers that order answers, and steps that ask about the sessions or locks of isolationtester."""
+        """Leaves out the markers that order answers, and steps that ask about the sessions or locks of isolationtester.
+
+        A role would outlast its case, which has no teardown.
+        """
         has_plain_orders = bool(self.orders) and all(name in self.steps for order in self.orders for name in order)
         text = " ".join([*self.setup, *self.starts, *(sql for _, sql in self.steps.values())])
-        is_about_server = re.search(r"pg_stat|pg_locks|application_name|timeout|advisory|PREPARE", text)
+        is_about_server = re.search(r"pg_stat|pg_locks|application_name|timeout|advisory|PREPARE|CREATE ROLE", text)
         return has_plain_orders and len(self.starts) <= SESSIONS_MAX and len(self.setup) == 1 and not is_about_server
 
     def case(self, order: list[str]) -> str:
