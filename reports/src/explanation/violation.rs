@@ -54,7 +54,7 @@ pub struct ExplainedViolation {
 
 impl ExplainedViolation {
     /// Returns whether it is an interleaving of a SQL database, which is reduced and needs no fault.
-    pub(super) fn is_case(&self) -> bool {
+    pub(crate) fn is_case(&self) -> bool {
         self.checker == whitewater_model::verdict::INTEGRITY && self.time.is_none()
     }
 }

@@ -67,10 +67,12 @@ fn violation(violation: &ExplainedViolation) -> Markup {
 }
 
 pub fn circumstances(violation: &ExplainedViolation) -> Markup {
+    // The last line of a case tells what is wrong.
+    let (name, lines_max) = if violation.is_case() { ("Steps", usize::MAX) } else { ("It said", SAID_MAX) };
     html! {
         @if !violation.said.is_empty() {
-            dt { "It said" }
-            dd { @for line in violation.said.iter().take(SAID_MAX) { div { code { (line) } } } }
+            dt { (name) }
+            dd { @for line in violation.said.iter().take(lines_max) { div { code { (line) } } } }
         }
         @if let Some(outage) = &violation.outage { (self::outage(outage)) } @else if let Some(node) = &violation.node {
             dt { "Node" }
