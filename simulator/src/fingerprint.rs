@@ -16,6 +16,7 @@ const CHECKPOINTS_MAX: usize = 4096;
 pub const IO_URING: &str = "io_uring";
 /// The beginning of the hash of an input whose content is not covered.
 pub const TIME_ONLY: &str = "time:";
+pub(crate) const INTERRUPTED: &str = "it was interrupted";
 
 /// A summary of all that happened in a simulation.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -48,10 +49,6 @@ pub struct Fingerprint {
     pub hides_rdrand: bool,
     /// The reason why the run cannot be repeated, if the simulator knows one.
     pub inexact: Option<String>,
-    /// Whether a signal from outside has asked the run to end. The run may have been past its last check for that.
-    #[doc(hidden)]
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub is_interrupted: bool,
     /// The first thread that the simulator has slowed down notably, with the reason.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub slowed: Option<String>,
@@ -62,6 +59,13 @@ pub struct Fingerprint {
 }
 
 impl Fingerprint {
+    /// Returns whether the run was exact until a signal from outside asked it to end. It may have been past its last check
+    /// for that signal.
+    #[doc(hidden)]
+    pub fn is_interrupted(&self) -> bool {
+        self.inexact.as_ref().is_some_and(|reason| reason.starts_with(INTERRUPTED))
+    }
+
     /// Returns the period, since the start, in which two runs first differ.
     pub fn divergence(&self, other: &Fingerprint) -> Option<[Duration; 2]> {
         let step_ns = self.step_ns.max(other.step_ns).max(1);

@@ -24,8 +24,6 @@ use std::path::{Path, PathBuf};
 /// That of the file from which Whitewater runs a failed interleaving again.
 #[doc(hidden)]
 pub const CASE_EXTENSION: &str = "toml";
-/// In characters, so that the name fits into the 255 bytes of a file's name.
-const CASE_NAME_MAX: usize = 60;
 
 /// If the folder of runs has this file, a simulation measures which functions run, except those that the file lists.
 pub const REACHED_BEFORE: &str = "reached-before.json";
@@ -77,21 +75,6 @@ impl RunDir {
     #[doc(hidden)]
     pub fn cases(&self) -> PathBuf {
         self.0.join("cases")
-    }
-    /// Returns the path of a file of a failed interleaving, or `None` for the identity of any other violation.
-    #[doc(hidden)]
-    pub fn case(&self, identity: &crate::verdict::Identity, extension: &str) -> Option<PathBuf> {
-        let (property, constructs) = identity.case()?;
-        let text =
-            Vec::from_iter([property].into_iter().chain(constructs)).join(" ").to_ascii_lowercase().replace(".sql", "");
-        let words = text.split(|letter: char| !letter.is_alphanumeric()).filter(|word| !word.is_empty());
-        let name = String::from_iter(Vec::from_iter(words).join("-").chars().take(CASE_NAME_MAX));
-        Some(self.cases().join(format!("{name}.{extension}")))
-    }
-    /// Returns the text with which a later test can run that interleaving again.
-    #[doc(hidden)]
-    pub fn stored_case(&self, identity: &crate::verdict::Identity) -> Option<String> {
-        read_text(&self.case(identity, CASE_EXTENSION)?).ok()
     }
     /// Returns the path of those statements that prove the violations.
     #[doc(hidden)]

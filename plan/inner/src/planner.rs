@@ -297,12 +297,15 @@ mod tests {
             options(&format!("--system {} --commands {} --require-assertions", machine.display(), commands.display()));
         let [sql, plain_sql] =
             ["merge,trigger", "none"].map(|it| options(&format!("--system postgres --features {it}")));
+        let own_sql = options(&format!("--system postgres --transactions {}", folder.path().display()));
         let mut names = Table::try_from(&given).expect("settings");
+        names.extend(Table::try_from(&own_sql).expect("settings"));
         names.extend(Table::try_from(&sql).expect("settings"));
         names.extend(Table::try_from(&scripted).expect("settings"));
         names.extend(Table::try_from(&described).expect("settings"));
         let names: BTreeSet<&str> = names.keys().map(String::as_str).collect();
-        assert_eq!(names, config::names().collect());
+        // Only the file of a saved test has cases, and its command names that file.
+        assert_eq!(names, config::names().filter(|name| *name != "sql_cases").collect());
 
         let all = options("--system etcd --nemesis all --upgrade-to etcd=/bin/new");
         for given in [
@@ -311,6 +314,7 @@ mod tests {
             scripted,
             sql,
             plain_sql,
+            own_sql,
             all,
             options("--nemesis none --upgrade-to whitewater=/bin/new"),
             options(""),

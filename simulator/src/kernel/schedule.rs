@@ -201,8 +201,7 @@ impl Kernel {
 
     fn look_outside(&mut self) {
         if process::is_asked_to_end() {
-            self.mark_inexact("it was interrupted");
-            self.recorder.so_far.is_interrupted = true;
+            self.mark_inexact(crate::fingerprint::INTERRUPTED);
             self.send_signal(self.first, SIGTERM);
         }
         self.check_memory();

@@ -293,7 +293,7 @@ impl<'a> Expected<'a> {
 
     /// Returns the interleavings of a SQL database that show these bugs.
     fn stored_cases(&self, run: &RunDir) -> Vec<String> {
-        self.bugs.iter().filter_map(|bug| run.stored_case(&bug.origin.identity)).collect()
+        self.bugs.iter().filter_map(|bug| bug.origin.identity.stored_case(run)).collect()
     }
 
     /// One bug can violate many properties, and not always the same ones, so one in common is enough. The exit code of an

@@ -11,6 +11,7 @@ use crate::{
     crash::{self, Report},
     mask::{HASH_DIGITS_MIN, HttpError, masked, without_statuses},
     pattern::matches,
+    store::{CASE_EXTENSION, RunDir, read_text},
     symptom::RECOVERY,
     test::HEALTH,
 };
@@ -20,8 +21,10 @@ use notation::{
     split_at_line, split_case, with_answer, with_constructs, without_label, without_lines, without_text,
 };
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, path::PathBuf};
 
+/// In characters, so that the name fits into the 255 bytes of a file's name.
+const CASE_NAME_MAX: usize = 60;
 /// Parts of the messages that runtimes make for a mistake in any function.
 const OF_RUNTIMES: [&str; 21] = [
     "runtime error",
@@ -137,6 +140,21 @@ impl Identity {
             Identity::Property { checker, property } if checker == INTEGRITY => split_case(property),
             _ => None,
         }
+    }
+
+    /// Returns the path of a file of a failed interleaving, or `None` for the identity of any other violation.
+    pub fn case_file(&self, run: &RunDir, extension: &str) -> Option<PathBuf> {
+        let (property, constructs) = self.case()?;
+        let text =
+            Vec::from_iter([property].into_iter().chain(constructs)).join(" ").to_ascii_lowercase().replace(".sql", "");
+        let words = text.split(|letter: char| !letter.is_alphanumeric()).filter(|word| !word.is_empty());
+        let name = String::from_iter(Vec::from_iter(words).join("-").chars().take(CASE_NAME_MAX));
+        Some(run.cases().join(format!("{name}.{extension}")))
+    }
+
+    /// Returns the text with which a later test can run that interleaving again.
+    pub fn stored_case(&self, run: &RunDir) -> Option<String> {
+        read_text(&self.case_file(run, CASE_EXTENSION)?).ok()
     }
 
     pub fn of_own_check(messages: &[String]) -> Identity {

@@ -261,7 +261,7 @@ impl<'a> Search<'a> {
             trouble => trouble.map(|it| it.sentence.clone()),
         };
         let fingerprint =
-            record(&outcome).and_then(|it| it.fingerprint).filter(|it| !is_interrupted && !it.is_interrupted);
+            record(&outcome).and_then(|it| it.fingerprint).filter(|it| !is_interrupted && !it.is_interrupted());
         let inexact =
             fingerprint.and_then(|it| it.inexact).map(|reason| format!("a simulation was not exact: {reason}"));
         if failure.is_some() && outcome.exit == Exit::Violation {

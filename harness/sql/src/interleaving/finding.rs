@@ -34,7 +34,7 @@ impl Failed {
         let identity = Identity::of_case(property, &constructs);
         let mut shown = Vec::new();
         for (extension, text) in files {
-            let file = database.run.case(&identity, extension).expect("it is the identity of a case");
+            let file = identity.case_file(&database.run, extension).expect("it is the identity of a case");
             shown.extend(save(database, &file, &text).filter(|_| extension != CASE_EXTENSION));
         }
         explanation.extend(

@@ -137,7 +137,7 @@ impl Search<'_> {
         let (test, round) = self.recorded(&folder)?;
         let headline = self.state.finding(number).headline(&self.folder, position);
         let observed = &self.state.finding(number).cases[position].observed;
-        if let Some(case) = RunDir::new(folder.join(saved::RUN)).stored_case(&observed.identity) {
+        if let Some(case) = observed.identity.stored_case(&RunDir::new(folder.join(saved::RUN))) {
             let test = test.with_only_cases(vec![case]);
             let round = Round { faults: Vec::new(), length: Duration::from_millis(test.time_limit_ms) };
             return self.save_test((number, position), &test, (&round, 1));
