@@ -297,7 +297,11 @@ mod tests {
             options(&format!("--system {} --commands {} --require-assertions", machine.display(), commands.display()));
         let [sql, plain_sql] =
             ["merge,trigger", "none"].map(|it| options(&format!("--system postgres --features {it}")));
-        let own_sql = options(&format!("--system postgres --transactions {}", folder.path().display()));
+        for name in ["schema.sql", "read.sql"] {
+            std::fs::write(folder.path().join(name), "SELECT 1").expect("a file");
+        }
+        let own_sql =
+            options(&format!("--system postgres --variant read-committed --transactions {}", folder.path().display()));
         let mut names = Table::try_from(&given).expect("settings");
         names.extend(Table::try_from(&own_sql).expect("settings"));
         names.extend(Table::try_from(&sql).expect("settings"));
