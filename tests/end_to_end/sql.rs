@@ -391,6 +391,28 @@ fn a_warning_is_a_violation_only_if_it_is_about_data() {
 
 #[test]
 #[ignore = "needs a sandbox and PostgreSQL"]
+fn a_stored_case_passes_after_a_conflict_and_is_undecided_after_a_refusal() {
+    let case = |sql: &str| {
+        format!(
+            "'''[[twins]]\ncreate = ['CREATE TABLE ww_t (k int)']\nclear = []\nfill = ['INSERT INTO ww_t VALUES (1)']\n\
+             begin = ['BEGIN ISOLATION LEVEL SERIALIZABLE']\ndump = 'SELECT * FROM ww_t'\n\
+             steps = [{{ session = 0, sql = '{sql}' }}, {{ session = 1, sql = '{sql}' }}, \
+             {{ session = 0, sql = 'COMMIT' }}, {{ session = 1, sql = 'COMMIT' }}]\n'''"
+        )
+    };
+    let [conflict, refused] = ["UPDATE ww_t SET k = k + 1", "SELEC 1"].map(case);
+    for (cases, exit) in [(conflict.clone(), 0), (format!("{conflict}, {refused}"), 2)] {
+        let out = folder();
+        let file = out.path().join("cases.toml");
+        fs::write(&file, format!("sql_cases = [{cases}]")).expect("a file");
+        let load = "--variant serializable --features none --nemesis none --concurrency 1 --rate 20 --time-limit 1s";
+        let words = format!("test --system postgres {load} --config {} {PATIENT}", file.display());
+        assert_exit(&run_once(&words, out.path()), exit);
+    }
+}
+
+#[test]
+#[ignore = "needs a sandbox and PostgreSQL"]
 fn write_skew_is_reproduced_as_a_spec() {
     let out = folder();
     let load = "--variant repeatable-read --consistency serializable --features pauses --nemesis none --concurrency 2";

@@ -291,9 +291,10 @@ impl<'a> Expected<'a> {
         Expected { results, bugs: bugs.into_iter().cloned().collect() }
     }
 
-    /// Returns the interleavings of a SQL database that show these bugs.
+    /// Returns the interleavings of a SQL database that show these bugs, or none if a bug needs the whole run.
     fn stored_cases(&self, run: &RunDir) -> Vec<String> {
-        self.bugs.iter().filter_map(|bug| bug.origin.identity.stored_case(run)).collect()
+        let cases: Option<_> = self.bugs.iter().map(|bug| bug.origin.identity.stored_case(run)).collect();
+        cases.unwrap_or_default()
     }
 
     /// One bug can violate many properties, and not always the same ones, so one in common is enough. The exit code of an

@@ -3,6 +3,7 @@
 use super::{
     bench::{Bench, Outcome},
     finding::{self, Finding},
+    judge::Skip,
     plan::WrittenCase,
 };
 use crate::{Database, error::Error};
@@ -28,8 +29,12 @@ pub async fn run(database: &Database, cases: &[WrittenCase]) {
             }
             (Err(error), _) | (_, Err(error)) => database.journal().cases.abandon(&error),
             (Ok(Outcome::Alarm(_)), _) | (_, Ok(Outcome::Alarm(_))) => database.journal().cases.unrepeated += 1,
-            (_, Ok(Outcome::Skipped(skip, error))) => database.journal().cases.skip(skip, error),
-            (_, Ok(Outcome::Passed)) => database.journal().cases.passed += 1,
+            // A repaired server often gives up one of the transactions that had no serial order.
+            (_, Ok(Outcome::Passed | Outcome::Skipped(Skip::FewCommits, _))) => database.journal().cases.passed += 1,
+            (_, Ok(Outcome::Skipped(skip, error))) => {
+                let error = error.map(|error| format!(": {error}")).unwrap_or_default();
+                database.journal().cases.abandon(&format!("in case {number}, {}{error}", skip.words()));
+            }
         }
     }
 }

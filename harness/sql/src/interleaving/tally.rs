@@ -50,8 +50,9 @@ impl Tally {
     /// `has_faults` tells whether a fault may have disturbed a case.
     pub fn add_to(&self, audit: &mut Audit, has_faults: bool) {
         self.add_situations(&mut audit.situations);
-        let mut doubts =
-            Vec::from_iter(self.abandoned.iter().map(|error| format!("not all interleavings could be run: {error}")));
+        let mut doubts = Vec::from_iter(
+            self.abandoned.iter().map(|error| format!("not all interleavings could be judged: {error}")),
+        );
         if self.unrepeated > 0 {
             let cases = plural(self.unrepeated, "interleaving", "interleavings");
             doubts.push(format!("{cases} failed once, and not again on new tables"));
