@@ -295,8 +295,11 @@ impl Auditor for Database {
         })
     }
 
-    fn reproduce(self: Arc<Self>, violation: Violation) -> BoxFuture<'static, Option<String>> {
-        Box::pin(async move { timeout(REPRODUCTION_LIMIT, proof::reproduce(&self, &violation)).await.ok()? })
+    fn reproduce(self: Arc<Self>, violation: Violation) -> BoxFuture<'static, Result<Option<String>, String>> {
+        Box::pin(async move {
+            let tried = timeout(REPRODUCTION_LIMIT, proof::reproduce(&self, &violation)).await;
+            tried.unwrap_or(Err(Error::Timeout)).map_err(|error| error.to_string())
+        })
     }
 
     fn so_far(&self) -> Audit {

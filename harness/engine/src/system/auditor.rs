@@ -22,7 +22,7 @@ pub trait Auditor: Send + Sync {
     fn replicas(self: Arc<Self>) -> BoxFuture<'static, Vec<String>>;
 
     /// Sends only the operations of a violation again. If they show it, returns the file with their steps.
-    fn reproduce(self: Arc<Self>, violation: Violation) -> BoxFuture<'static, Option<String>>;
+    fn reproduce(self: Arc<Self>, violation: Violation) -> BoxFuture<'static, Result<Option<String>, String>>;
 
     fn so_far(&self) -> Audit;
 }

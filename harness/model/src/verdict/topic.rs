@@ -246,7 +246,7 @@ impl fmt::Display for Topic {
             Topic::FailedFeature { feature } => &format!("the feature {feature} was not tested"),
             Topic::UnrepeatedCases => "some interleavings failed only once, and not on new tables, which proves no bug",
             Topic::InternalError => "the server reported an internal error, which proves no damage",
-            Topic::ExcusedDamage => "damage to the table does not count, because a fault may explain it",
+            Topic::ExcusedDamage => "a violation of integrity does not count, because a fault may explain it",
             Topic::LastAudit => "the table and its indexes were not audited after the faults",
             Topic::UnreadReplicas => "no replica has answered a transaction",
             Topic::UnsavedStatements => "not all statements were saved",

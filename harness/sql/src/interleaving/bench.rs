@@ -213,12 +213,10 @@ impl Bench {
         if let Some(Answer::Failed { message, .. }) = execution.first_with(ErrorKind::Defect).map(|sent| &sent.answer) {
             return Err(Stop::Symptom(Symptom::InternalError(without_names(message))));
         }
-        for (kind, skip) in [(ErrorKind::Refusal, Skip::Refused), (ErrorKind::Other, Skip::OtherError)] {
-            if let Some(sent) = execution.first_with(kind) {
-                return Err(Stop::Skipped(skip, Some(sent.answer.to_string())));
-            }
+        match execution.obstacle() {
+            Some((skip, sent)) => Err(Stop::Skipped(skip, Some(sent.answer.to_string()))),
+            None => Ok(()),
         }
-        Ok(())
     }
 }
 

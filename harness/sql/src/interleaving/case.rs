@@ -180,8 +180,10 @@ impl Case {
                 }
             }
         }
-        // The server refuses it if a statement needs that table.
-        if self.rows.len() > 1 {
+        // A server may crash before it misses a table.
+        let mut steps =
+            self.twins.iter().flat_map(|traits| self.transactions.iter().flat_map(|it| it.timed_steps(0, traits)));
+        if self.rows.len() > 1 && !steps.any(|(_, step)| step.sql.contains(PLACEHOLDERS[1])) {
             add(&|case| case.rows.truncate(1));
         }
         for (table, rows) in self.rows.iter().enumerate() {

@@ -108,7 +108,7 @@ impl Finding<'_> {
         let claim = match &self.alarm.symptom {
             Symptom::TwinsDiffer => "gives two results for transactions that mean the same",
             Symptom::NoSerialOrder => "gives a result at SERIALIZABLE that no serial order gives",
-            Symptom::Crash => "ends the connection of a statement, each time",
+            Symptom::Crash => "ends the connection of a statement, twice in a row",
             Symptom::Hang => "does not end a statement on a few rows",
             Symptom::InternalError(_) => {
                 let failed = self.alarm.executions.iter().find_map(|it| it.first_with(ErrorKind::Defect));
@@ -212,13 +212,15 @@ impl<'a> Script<'a> {
     }
 
     fn sentences(&self) -> Vec<String> {
-        let Plan { create, fill, begin, .. } = &self.plan;
+        let Plan { create, fill, begin, dump, .. } = &self.plan;
         let mut lines = vec![
             format!("The tables: {};", [&create[..], fill].concat().join("; ")),
             format!("Each session begins with: {};", begin.join("; ")),
         ];
         lines.extend(numbered_steps(&self.execution.sent));
-        lines.extend(self.has_ended().then(|| format!("The tables end with {}.", self.execution.tables)));
+        lines.extend(
+            self.has_ended().then(|| format!("The tables end with {}, as read by: {dump};", self.execution.tables)),
+        );
         lines
     }
 

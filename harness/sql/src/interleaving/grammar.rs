@@ -78,6 +78,8 @@ pub struct Errors(BTreeMap<ErrorKind, Vec<String>>);
 pub enum ErrorKind {
     /// The server has given up the transaction because of another one, as it may at any time.
     Conflict,
+    /// It has not got a lock, because of NOWAIT or of a timeout.
+    Locked,
     Deadlock,
     Duplicate,
     /// The server does not know or support the statement.

@@ -35,7 +35,7 @@ impl Answer {
     }
 
     pub fn is_conflict(&self) -> bool {
-        matches!(self.error(), Some(ErrorKind::Conflict | ErrorKind::Deadlock))
+        matches!(self.error(), Some(ErrorKind::Conflict | ErrorKind::Locked | ErrorKind::Deadlock))
     }
 }
 
@@ -85,6 +85,8 @@ pub struct Execution {
 pub enum Skip {
     Refused,
     OtherError,
+    LockTimeout,
+    AllGivenUp,
     FewCommits,
     DependsOnLocks,
     CommitAfterError,
@@ -102,6 +104,8 @@ impl Skip {
         match self {
             Skip::Refused => "the server refused a statement",
             Skip::OtherError => "a statement got an unusual error",
+            Skip::LockTimeout => "the wait for a lock timed out",
+            Skip::AllGivenUp => "the server gave up all transactions",
             Skip::FewCommits => "fewer than two transactions committed",
             Skip::DependsOnLocks => "a query skipped locked rows",
             Skip::CommitAfterError => "a transaction committed after an error",
@@ -126,6 +130,29 @@ pub enum Comparison {
 impl Execution {
     pub fn first_with(&self, kind: ErrorKind) -> Option<&Sent> {
         self.sent.iter().find(|sent| sent.answer.error() == Some(kind))
+    }
+
+    /// Returns why it has not done what its case asks for, with the step that shows this.
+    pub fn obstacle(&self) -> Option<(Skip, &Sent)> {
+        let has_timed_out = |sent: &&Sent| {
+            sent.answer.error() == Some(ErrorKind::Locked) && !sent.step.sql.to_ascii_uppercase().contains("NOWAIT")
+        };
+        let is_given_up = |sent: &Sent| self.of_session(sent.step.session).any(|it| it.answer.is_conflict());
+        if let Some(sent) = self.first_with(ErrorKind::Refusal) {
+            Some((Skip::Refused, sent))
+        } else if let Some(sent) = self.first_with(ErrorKind::Other) {
+            Some((Skip::OtherError, sent))
+        } else if let Some(sent) = self.sent.iter().find(has_timed_out) {
+            Some((Skip::LockTimeout, sent))
+        } else if self.sent.iter().all(is_given_up) {
+            Some((Skip::AllGivenUp, self.first_conflict()?))
+        } else {
+            None
+        }
+    }
+
+    pub fn first_conflict(&self) -> Option<&Sent> {
+        self.sent.iter().find(|sent| sent.answer.is_conflict())
     }
 
     pub fn of_session(&self, session: usize) -> impl Iterator<Item = &Sent> {

@@ -38,18 +38,18 @@ struct Proof {
 }
 
 /// Returns the file with the steps, relative to the run's folder, if they show the violation again.
-pub async fn reproduce(database: &Database, violation: &Violation) -> Option<String> {
-    let Witness::Operations { operations, .. } = &violation.witness else { return None };
+pub async fn reproduce(database: &Database, violation: &Violation) -> Result<Option<String>, Error> {
+    let Witness::Operations { operations, .. } = &violation.witness else { return Ok(None) };
     if operations.len() > SESSIONS_MAX || operations.iter().any(|operation| operation.end.is_none()) {
-        return None;
+        return Ok(None);
     }
-    let mut proof = Proof::read(database, operations)?;
-    let mut sessions = Sessions::open_own(database).await.ok()?;
+    let Some(mut proof) = Proof::read(database, operations) else { return Ok(None) };
+    let mut sessions = Sessions::open_own(database).await?;
     // The server has run each statement at some moment between its two times.
     for moment in 0..2 {
         proof.statements.sort_by_key(|statement| statement.times[moment]);
         let plan = proof.plan(database);
-        let execution = execute(database, &mut sessions, &plan).await.ok()?;
+        let execution = execute(database, &mut sessions, &plan).await?;
         if proof.has_answers_of(&execution) {
             let script = Script { plan, drop: vec!["DROP TABLE ww_lists CASCADE".to_owned()], execution: &execution };
             let (extension, text) = match database.settings.dialect {
@@ -57,10 +57,10 @@ pub async fn reproduce(database: &Database, violation: &Violation) -> Option<Str
                 Dialect::Mysql => ("txt", script.text()),
             };
             let name = format!("proof-{}.{extension}", violation.property.to_ascii_lowercase().replace(' ', "-"));
-            return save(database, &database.run.cases().join(name), &text);
+            return Ok(save(database, &database.run.cases().join(name), &text));
         }
     }
-    None
+    Ok(None)
 }
 
 async fn execute(database: &Database, sessions: &mut Sessions, plan: &Plan) -> Result<Execution, Error> {

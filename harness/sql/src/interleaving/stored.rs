@@ -46,7 +46,11 @@ async fn run_once(database: &Database, case: &WrittenCase, number: u32, repeat: 
         match Bench::open(database, 2 * number + repeat).await {
             Ok(mut bench) => {
                 let outcome = bench.run(case).await;
-                bench.executions.first().inspect(|it| finding::save_answers(database, number, case, it));
+                if let Some(execution) = bench.executions.first() {
+                    finding::save_answers(database, number, case, execution);
+                    let conflict = execution.first_conflict().map(|sent| (number, sent.answer.to_string()));
+                    database.journal().cases.conflicts.extend(conflict);
+                }
                 return outcome;
             }
             Err(error) if error.is_outage() && start.elapsed() < database.patience => sleep(RECONNECT_PAUSE).await,

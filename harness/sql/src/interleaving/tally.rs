@@ -25,6 +25,8 @@ pub struct Tally {
     /// The error that has kept the first case from its end.
     abandoned: Option<String>,
     pub last_error: Option<String>,
+    /// The error with which the server has given up a transaction of a stored case, by the number of that.
+    pub conflicts: BTreeMap<u32, String>,
     /// The errors that scripts have got beside others, by their files and lines.
     pub script_errors: BTreeMap<(String, usize), String>,
     /// The columns whose values come from sequences, clocks or chance.
@@ -64,7 +66,8 @@ impl Tally {
         if self.judged() == 0 {
             let mut reasons =
                 self.skipped.iter().map(|(reason, (_, error))| error.as_deref().unwrap_or(reason.words()));
-            let cause = self.last_error.as_deref().or(reasons.next()).unwrap_or("the run ended before the first one");
+            let error = self.last_error.as_deref().or(self.abandoned.as_deref());
+            let cause = error.or(reasons.next()).unwrap_or("the run ended before the first one");
             audit.gaps.push(Gap::remark(GapKind::Operations, format!("no interleaving was judged: {cause}"), true));
         } else {
             audit.gaps.extend(self.notes().into_iter().map(|it| Gap::remark(GapKind::Operations, it, false)));
@@ -101,6 +104,9 @@ impl Tally {
                 "{skipped} of {all} interleavings were not judged, most often because {}",
                 reason.words()
             ));
+        }
+        for (number, error) in &self.conflicts {
+            notes.push(format!("in case {number}, the server gave up a transaction: {error}"));
         }
         for ((file, line), error) in &self.script_errors {
             notes.push(format!(

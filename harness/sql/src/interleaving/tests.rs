@@ -2,7 +2,7 @@ use super::{
     case::{self, Case},
     grammar::{ErrorKind, Grammar, Names},
     judge::{self, Answer, Comparison, Execution, Sent, Skip},
-    plan::{COMMIT, Step, WrittenCase},
+    plan::{COMMIT, PLACEHOLDERS, Step, WrittenCase},
     sessions::waiting_in_status,
     tree::Offer,
 };
@@ -120,6 +120,29 @@ fn twins_differ_only_without_a_legal_reason() {
     assert_eq!(judge::compare_twins(&waited, &other, true, true), Skipped(Skip::DependsOnLocks));
     other.sent[2].has_waited = true;
     assert_eq!(judge::compare_twins(&waited, &other, true, false), Skipped(Skip::SeveralWaiters));
+}
+
+#[test]
+fn a_timeout_or_the_end_of_all_transactions_proves_nothing() {
+    let obstacle = |execution: &Execution| execution.obstacle().map(|(skip, _)| skip);
+    let mut locked = execution(error(ErrorKind::Locked), 2);
+    assert_eq!(obstacle(&locked), Some(Skip::LockTimeout));
+    locked.sent[1].step.sql += " NOWAIT";
+    assert_eq!(obstacle(&locked), None);
+    locked.sent[2].answer = error(ErrorKind::Conflict);
+    assert_eq!(obstacle(&locked), Some(Skip::AllGivenUp));
+}
+
+#[test]
+fn a_smaller_case_has_each_table_that_it_uses() {
+    for grammar in DIALECTS.map(Grammar::of) {
+        for case in (0..30).flat_map(|number| drawn(grammar, number).smaller(grammar)) {
+            for plan in case.written(grammar, Isolation::ReadCommitted).twins {
+                let is_used = plan.steps.iter().any(|step| step.sql.contains(PLACEHOLDERS[1]));
+                assert!(!is_used || plan.dump.contains(PLACEHOLDERS[1]), "{plan:?}");
+            }
+        }
+    }
 }
 
 #[test]

@@ -26,15 +26,18 @@ impl TestRun<'_> {
         let Some(auditor) = self.auditor().filter(|_| !self.test.deterministic && self.test.nodes == 1) else { return };
         let mut shown = BTreeSet::new();
         for violation in results.checkers.values_mut().flat_map(|it| &mut it.violations).take(REPRODUCTIONS_MAX) {
-            if !shown.contains(&violation.property)
-                && !self.is_interrupted()
-                && let Some(file) = Arc::clone(&auditor).reproduce(violation.clone()).await
-            {
-                shown.insert(violation.property.clone());
-                violation
-                    .explanation
-                    .push(format!("Sent again by themselves, these transactions got the same answers: see {file}."));
+            if shown.contains(&violation.property) || self.is_interrupted() {
+                continue;
             }
+            let sentence = match Arc::clone(&auditor).reproduce(violation.clone()).await {
+                Ok(None) => continue,
+                Ok(Some(file)) => {
+                    format!("Sent again by themselves, these transactions got the same answers: see {file}.")
+                }
+                Err(error) => format!("These transactions could not be sent again by themselves: {error}."),
+            };
+            shown.insert(violation.property.clone());
+            violation.explanation.push(sentence);
         }
     }
 
