@@ -38,6 +38,7 @@ mod examples;
 mod excuses;
 mod exemptions;
 mod explain;
+mod explained_runs;
 mod fail_fast;
 mod fail_overs;
 mod file_systems;
