@@ -36,6 +36,18 @@ pub enum Witness {
     None,
 }
 
+impl Witness {
+    /// Returns the keys of the objects that its operations are about.
+    #[doc(hidden)]
+    pub fn keys(&self) -> impl Iterator<Item = &str> {
+        let keys = match self {
+            Witness::Operations { key, .. } => Some(key.split(", ")),
+            Witness::Nodes { .. } | Witness::None => None,
+        };
+        keys.into_iter().flatten()
+    }
+}
+
 /// An operation, with the data that texts and diagrams need.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct WitnessOperation {

@@ -1,7 +1,7 @@
-//! The cause of a failure as far as the records show it, and the command that tells more.
+//! The main statement about a failure, and the command that tells more.
 
 use crate::{
-    explanation::{CauseRow, Explanation, Question},
+    explanation::{Explanation, Question, Row},
     run::Run,
     text::from_here,
 };
@@ -9,7 +9,7 @@ use std::panic::catch_unwind;
 use whitewater_model::{shell::quote, store::RunDir};
 
 pub struct Lead {
-    /// A sentence such as `likely cause: n1 answered …`.
+    /// A sentence such as `context: n1 answered …`.
     pub cause: Option<String>,
     pub command: String,
 }
@@ -23,9 +23,9 @@ impl Lead {
     fn of(run: &Run) -> Option<Lead> {
         let name = from_here(run.dir.path()).display().to_string();
         let explanation = Explanation::of(run, &Question::Run, &name).ok()?;
-        let cause = explanation.cause_rows().into_iter().find(|row| row.is_cause);
+        let cause = explanation.leading_rows().into_iter().find(|row| row.is_main);
         Some(Lead {
-            cause: cause.map(|CauseRow { name, text, .. }| format!("{name}: {}", run.labels.apply(text))),
+            cause: cause.map(|Row { name, text, .. }| format!("{name}: {}", run.labels.apply(&text))),
             command: format!("{} explain {}", run.program(), quote(name)),
         })
     }

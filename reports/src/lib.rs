@@ -57,7 +57,7 @@ pub use console::Console;
 #[doc(hidden)]
 pub use deprecated::*;
 #[doc(hidden)]
-pub use explanation::{Clue, Inquiry};
+pub use explanation::{Clue, Inquiry, OpenQuestions};
 pub use explanation::{Explanation, Question};
 pub use headline::{Headline, Tone};
 #[doc(hidden)]

@@ -130,6 +130,15 @@ pub struct Evidence {
     pub numbers: BTreeMap<String, u64>,
 }
 
+impl Evidence {
+    /// Returns the measurements of one node. Their keys begin with its name and a space.
+    #[doc(hidden)]
+    pub fn of_node(&self, node: &str) -> impl Iterator<Item = u64> {
+        let is_own = move |key: &str| key.split_once(' ').is_some_and(|(name, _)| name == node);
+        self.numbers.iter().filter(move |(key, _)| is_own(key)).map(|(_, number)| *number)
+    }
+}
+
 /// Whether a fault took effect.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]

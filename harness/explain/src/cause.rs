@@ -4,6 +4,9 @@
 //! the violation may vanish by chance. A set of changes therefore counts as the cause only if pairs of replays that differ
 //! in nothing but this set agree, with each of several seeds.
 //!
+//! The questions come in this order: whether any loss matters, which loss of which node, which files, which changes, and
+//! whether other seeds agree. If the time ends, the result is the smallest set with which a replay has had the violation.
+//!
 //! One bug may damage several keys or jobs, each through another change. If the first proof is about another one than the
 //! violation of the run, a second pass accepts only that very violation.
 
@@ -95,19 +98,29 @@ pub enum Replayed {
 pub trait Replayer {
     type Error;
 
-    /// Returns `None` if the time has ended.
+    /// Returns the result of each replay, or `None` for one that did not end in time.
     ///
     /// # Errors
-    /// If the replay cannot start, or does not repeat the run up to the loss.
-    fn replay(&mut self, keeping: &Keeping) -> Result<Option<Replayed>, Self::Error>;
+    /// If a replay cannot start, or does not repeat the run up to the loss.
+    fn replay(&mut self, keepings: &[Keeping]) -> Result<Vec<Option<Replayed>>, Self::Error>;
 
-    /// Returns whether the time is probably enough for so many more replays.
-    fn has_time_for(&self, replays: usize) -> bool;
+    /// Returns the number of replays that can run at a time.
+    fn width(&self) -> usize;
 }
 
 pub struct NodeLoss<'a> {
     pub node: &'a str,
     pub loss: &'a DataLoss,
+    /// The files that the node has named in its output afterwards. They are tried first.
+    pub named_files: BTreeSet<u64>,
+}
+
+impl NodeLoss<'_> {
+    fn losing_named_files(&self) -> Option<Keeping> {
+        let changes = self.loss.changes.iter().map(|change| change.id);
+        let lost = BTreeSet::from_iter(changes.filter(|change| self.named_files.contains(&change.file)));
+        if lost.is_empty() { None } else { Some(losing(self.loss, lost, None)) }
+    }
 }
 
 /// Investigates the losses before a violation. They are in the order of their times, and there is at least one.
@@ -137,7 +150,7 @@ pub fn investigate<R: Replayer>(
 struct Replays<'a, R> {
     replayer: &'a mut R,
     known: BTreeMap<Keeping, Replayed>,
-    /// Whether a replay that narrows the changes down was left out.
+    /// Whether the time has ended.
     is_cut_short: bool,
     accepts_similar: bool,
 }
@@ -145,22 +158,42 @@ struct Replays<'a, R> {
 /// Changes that are kept or lost together.
 type Group = Vec<ChangeId>;
 
+fn losing(loss: &DataLoss, lost: BTreeSet<ChangeId>, seed: Option<u64>) -> Keeping {
+    Keeping { time: loss.time, lost: loss.with_later_appends(lost), seed }
+}
+
+fn losing_nothing(loss: &DataLoss, seed: Option<u64>) -> Keeping {
+    losing(loss, BTreeSet::new(), seed)
+}
+
 impl<R: Replayer> Replays<'_, R> {
     fn conclude(&mut self, losses: &[NodeLoss]) -> Result<Conclusion, R::Error> {
-        match self.replay(losses[0].loss, BTreeSet::new(), None)? {
+        assert!(losses.is_sorted_by_key(|loss| loss.loss.time));
+        let harmless = |position: usize| losing_nothing(losses[position].loss, None);
+        let first_try = losses.iter().find_map(NodeLoss::losing_named_files);
+        self.run([harmless(0)].into_iter().chain(first_try).collect())?;
+        match self.known.get(&harmless(0)) {
             Some(Replayed::Gone) => {}
             Some(Replayed::Shown(_) | Replayed::Similar { .. }) => return Ok(Conclusion::NotTheLoss),
             Some(Replayed::Unclear) => return Ok(Conclusion::Unclear),
             None => return Ok(Conclusion::OutOfTime),
         }
         // The last loss from which on everything has to be kept.
-        let position = last_where(losses.len(), |position| {
-            Ok(self.try_losing(losses[position].loss, BTreeSet::new())?.is_some_and(|it| self.is_gone(&it)))
-        })?;
-        let NodeLoss { node, loss } = losses[position];
-        let in_files = self.narrow(loss, by_file(loss))?;
-        let changes = self.narrow(loss, in_files.into_iter().map(|change| vec![change]).collect())?;
-        let mut suspect = Suspect {
+        let found = &losses[self.last_where(losses.len(), harmless, Self::is_gone)?];
+        let NodeLoss { node, loss, .. } = *found;
+        let mut files = by_file(loss);
+        if let Some(named) = found.losing_named_files() {
+            self.run(vec![named.clone()])?;
+            if self.shows(&named) {
+                files.retain(|changes| found.named_files.contains(&changes[0].file));
+            }
+        }
+        let in_files = self.narrow(loss, files)?;
+        let mut changes = self.narrow(loss, in_files.into_iter().map(|change| vec![change]).collect())?;
+        if self.is_cut_short {
+            changes = self.smallest_shown(loss);
+        }
+        let suspect = Suspect {
             node: node.to_owned(),
             time: loss.time,
             changes: loss.with_later_appends(changes),
@@ -170,17 +203,23 @@ impl<R: Replayer> Replays<'_, R> {
             violation: None,
             similar: None,
         };
-        for seed in SEEDS {
-            let Some(without_loss) = self.replay(loss, BTreeSet::new(), seed)? else { break };
-            if !self.is_gone(&without_loss) {
+        self.confirm(loss, suspect)
+    }
+
+    /// Replays a pair with each seed.
+    fn confirm(&mut self, loss: &DataLoss, mut suspect: Suspect) -> Result<Conclusion, R::Error> {
+        let pairs = SEEDS.map(|seed| [losing_nothing(loss, seed), losing(loss, suspect.changes.clone(), seed)]);
+        self.run(pairs.concat())?;
+        for [kept, lost] in pairs {
+            let (Some(without_loss), Some(with_loss)) = (self.known.get(&kept), self.known.get(&lost)) else { break };
+            if !self.is_gone(&kept) {
                 // An earlier loss may have caused it, or with another seed, another bug with the same symptom.
                 return Ok(Conclusion::Unclear);
             }
-            let Some(with_loss) = self.replay(loss, suspect.changes.clone(), seed)? else { break };
             suspect.pairs += 1;
             // With another seed, other requests meet the damage.
-            let may_differ = self.accepts_similar || seed.is_some() && matches!(without_loss, Replayed::Gone);
-            let (violation, similar) = match with_loss {
+            let may_differ = self.accepts_similar || (lost.seed.is_some() && matches!(without_loss, Replayed::Gone));
+            let (violation, similar) = match with_loss.clone() {
                 Replayed::Shown(violation) => (violation, None),
                 Replayed::Similar { violation, headline } if may_differ => (violation, Some(headline)),
                 _ => continue,
@@ -199,78 +238,100 @@ impl<R: Replayer> Replays<'_, R> {
     fn narrow(&mut self, loss: &DataLoss, groups: Vec<Group>) -> Result<BTreeSet<ChangeId>, R::Error> {
         let mut needed = BTreeSet::new();
         let mut rest = &groups[..];
-        while !rest.is_empty() {
-            let first = last_where(rest.len(), |first| {
-                self.shows(loss, needed.iter().chain(rest[first..].iter().flatten()).copied().collect())
-            })?;
+        while !rest.is_empty() && !self.is_cut_short {
+            let losing_from = |first: usize| {
+                losing(loss, needed.iter().chain(rest[first..].iter().flatten()).copied().collect(), None)
+            };
+            let first = self.last_where(rest.len(), losing_from, Self::shows)?;
             needed.extend(&rest[first]);
             rest = &rest[first + 1..];
-            if !rest.is_empty() && self.shows(loss, needed.clone())? {
-                break;
+            let alone = losing(loss, needed.clone(), None);
+            if !rest.is_empty() {
+                self.run(vec![alone.clone()])?;
             }
-            if self.is_cut_short {
-                needed.extend(rest.iter().flatten());
+            if self.shows(&alone) {
                 break;
             }
         }
         Ok(needed)
     }
 
-    fn shows(&mut self, loss: &DataLoss, lost: BTreeSet<ChangeId>) -> Result<bool, R::Error> {
-        Ok(match self.try_losing(loss, lost)? {
+    /// Returns the fewest changes of a loss with which a replay has had the violation, or else all of them.
+    fn smallest_shown(&self, loss: &DataLoss) -> BTreeSet<ChangeId> {
+        let shown = self.known.keys().filter(|keeping| keeping.time == loss.time && self.shows(keeping));
+        match shown.min_by_key(|keeping| keeping.lost.len()) {
+            Some(keeping) => keeping.lost.clone(),
+            None => loss.changes.iter().map(|change| change.id).collect(),
+        }
+    }
+
+    /// Returns the last number below `count` for whose replay a condition holds. It holds for 0. Each round divides the
+    /// range into one more part than replays can run at a time.
+    fn last_where(
+        &mut self,
+        count: usize,
+        keeping: impl Fn(usize) -> Keeping,
+        holds: fn(&Self, &Keeping) -> bool,
+    ) -> Result<usize, R::Error> {
+        let mut range = 0..count;
+        while range.len() > 1 && !self.is_cut_short {
+            let parts = range.len().min(self.replayer.width() + 1);
+            assert!(parts > 1);
+            let probes = Vec::from_iter((1..parts).map(|part| range.start + part * range.len() / parts));
+            self.run(probes.iter().map(|probe| keeping(*probe)).collect())?;
+            for probe in probes.into_iter().rev() {
+                if holds(self, &keeping(probe)) {
+                    range.start = probe;
+                    break;
+                }
+                range.end = probe;
+            }
+        }
+        Ok(range.start)
+    }
+
+    fn shows(&self, keeping: &Keeping) -> bool {
+        match self.known.get(keeping) {
             Some(Replayed::Shown(_)) => true,
             Some(Replayed::Similar { .. }) => self.accepts_similar,
             Some(Replayed::Gone | Replayed::Unclear) | None => false,
-        })
-    }
-
-    fn is_gone(&self, replayed: &Replayed) -> bool {
-        match replayed {
-            Replayed::Gone => true,
-            Replayed::Similar { .. } => !self.accepts_similar,
-            Replayed::Shown(_) | Replayed::Unclear => false,
         }
     }
 
-    /// Replays only if that leaves the time for the pairs.
-    fn try_losing(&mut self, loss: &DataLoss, lost: BTreeSet<ChangeId>) -> Result<Option<Replayed>, R::Error> {
-        self.is_cut_short |= !self.replayer.has_time_for(2 * SEEDS.len());
-        let replayed = if self.is_cut_short { None } else { self.replay(loss, lost, None)? };
-        self.is_cut_short |= replayed.is_none();
-        Ok(replayed)
+    fn is_gone(&self, keeping: &Keeping) -> bool {
+        match self.known.get(keeping) {
+            Some(Replayed::Gone) => true,
+            Some(Replayed::Similar { .. }) => !self.accepts_similar,
+            Some(Replayed::Shown(_) | Replayed::Unclear) | None => false,
+        }
     }
 
-    fn replay(
-        &mut self,
-        loss: &DataLoss,
-        lost: BTreeSet<ChangeId>,
-        seed: Option<u64>,
-    ) -> Result<Option<Replayed>, R::Error> {
-        let keeping = Keeping { time: loss.time, lost: loss.with_later_appends(lost), seed };
-        if let Some(known) = self.known.get(&keeping) {
-            return Ok(Some(known.clone()));
+    /// Makes the replays whose results are not known.
+    fn run(&mut self, mut keepings: Vec<Keeping>) -> Result<(), R::Error> {
+        keepings.retain(|keeping| !self.known.contains_key(keeping));
+        keepings.dedup();
+        if keepings.is_empty() || self.is_cut_short {
+            return Ok(());
         }
-        let replayed = self.replayer.replay(&keeping)?;
-        self.known.extend(replayed.clone().map(|replayed| (keeping, replayed)));
-        Ok(replayed)
+        let results = self.replayer.replay(&keepings)?;
+        assert_eq!(results.len(), keepings.len());
+        for (keeping, result) in keepings.into_iter().zip(results) {
+            match result {
+                Some(replayed) => _ = self.known.insert(keeping, replayed),
+                None => self.is_cut_short = true,
+            }
+        }
+        Ok(())
     }
 }
 
 /// Returns the changes of each file, in the order of the files' last changes.
 fn by_file(loss: &DataLoss) -> Vec<Group> {
     let mut files = BTreeMap::<u64, Group>::new();
-    loss.changes.iter().for_each(|change| files.entry(change.id.file).or_default().push(change.id));
+    for change in &loss.changes {
+        files.entry(change.id.file).or_default().push(change.id);
+    }
     let mut groups = Vec::from_iter(files.into_values());
     groups.sort_by_key(|group| group.last().copied());
     groups
-}
-
-/// Bisects for the last number below `count` for which a condition holds. It holds for 0.
-fn last_where<E>(count: usize, mut holds: impl FnMut(usize) -> Result<bool, E>) -> Result<usize, E> {
-    let mut range = 0..count;
-    while range.len() > 1 {
-        let middle = range.start.midpoint(range.end);
-        range = if holds(middle)? { middle..range.end } else { range.start..middle };
-    }
-    Ok(range.start)
 }

@@ -3,6 +3,7 @@
 //! This crate may change with every version. Other projects use the crate `harness`.
 
 pub mod cause;
+pub mod mention;
 pub mod source_lines;
 pub mod timeline;
 

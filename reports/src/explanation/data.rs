@@ -3,7 +3,7 @@
 use crate::text::plain;
 use serde_json::Value;
 use whitewater_model::{
-    checker::{Violation, Witness, property::Property},
+    checker::{Violation, property::Property},
     history::{Operation, Outcome},
 };
 
@@ -56,9 +56,9 @@ pub fn written(operation: &Operation) -> Vec<Item<'_>> {
 }
 
 pub fn may_delete(Operation { f, input, outcome, .. }: &Operation, item: &Item<'_>) -> bool {
-    let is_deletion = f == "delete" || f == "remove" && is_same(&input[1], item.value);
+    let is_deletion = f == "delete" || (f == "remove" && is_same(&input[1], item.value));
     let deletes_row = steps(input).into_iter().flatten().any(|step| step[0] == "delete" && step[1] == *item.key);
-    (deletes_row || is_deletion && input[0] == *item.key) && *outcome != Outcome::Fail
+    (deletes_row || (is_deletion && input[0] == *item.key)) && *outcome != Outcome::Fail
 }
 
 /// Returns each key that an operation saw, with its value. A transaction sees a register only before it writes it.
@@ -91,7 +91,7 @@ pub fn seen_at<'a>(operation: &'a Operation, key: &Value) -> Option<&'a Value> {
 
 /// Returns whether two values are equal. A number that a client returns as a text is not missing.
 pub fn is_same(one: &Value, other: &Value) -> bool {
-    one == other || one.is_string() != other.is_string() && plain(one) == plain(other)
+    one == other || (one.is_string() != other.is_string() && plain(one) == plain(other))
 }
 
 /// Returns how often an element is in a set or a list.
@@ -101,27 +101,17 @@ pub fn times(collection: &Value, element: &Value) -> usize {
 
 /// Returns the operations that may have written this value to a key.
 pub fn writers<'a>(operations: &'a [Operation], key: &Value, value: &Value) -> Vec<&'a Operation> {
-    let writes = |operation: &Operation| written(operation).iter().any(|it| it.key == key && is_same(it.value, value));
+    let writes =
+        |operation: &Operation| written(operation).iter().any(|item| item.key == key && is_same(item.value, value));
     operations.iter().filter(|operation| operation.outcome != Outcome::Fail && writes(operation)).collect()
 }
 
 /// Returns whether a violation is about this key.
 pub fn is_about(violation: &Violation, key: &Value) -> bool {
-    matches!(&violation.witness, Witness::Operations { key: keys, .. } if keys.split(", ").any(|it| it == plain(key)))
+    violation.witness.keys().any(|own| own == plain(key))
 }
 
 /// Returns whether a violation says that the final reads lack something.
 pub fn is_final(violation: &Violation) -> bool {
     violation.is_loss() || violation.is_of(Property::UndeliveredElement) || violation.is_of(Property::UndeliveredChange)
-}
-
-/// Returns whether a value is a word of a text.
-pub fn names(text: &str, value: &Value) -> bool {
-    let value = plain(value);
-    text.split(|letter: char| !letter.is_alphanumeric() && letter != '-').any(|word| word == value)
-}
-
-/// Returns the one of these values that a text names, or else the first.
-pub fn named_in<'a>(text: &str, values: &[&'a Value]) -> Option<&'a Value> {
-    values.iter().find(|value| names(text, value)).or(values.first()).copied()
 }

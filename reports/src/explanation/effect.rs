@@ -7,7 +7,7 @@ use crate::{
 };
 use serde::Serialize;
 use std::collections::BTreeSet;
-use whitewater_engine::nemesis::{FaultKind, Words};
+use whitewater_engine::nemesis::{FaultKind, Need, Words};
 use whitewater_model::history::{Effect, Fault, Link, Processes};
 
 /// A fault, and what it did to the node that a violation or a moment is about.
@@ -29,30 +29,36 @@ pub struct FaultEffect {
 }
 
 impl FaultEffect {
-    pub(super) fn add_leader(&mut self, records: &Records) {
-        let mut named = records
-            .faults
-            .iter()
-            .filter(|fault| fault.id == self.id && fault.nodes.len() < records.nodes.len())
-            .flat_map(|fault| &fault.nodes);
-        let leader = self.started.and_then(|start| records.leader(start.saturating_sub(1))).map(|(leader, _)| leader);
-        self.leader = named.find(|node| Some(node.as_str()) == leader).cloned();
+    /// As [`FaultEffect::new`], and names the leader if the fault was aimed at it.
+    pub(super) fn with_leader(records: &Records, fault: &Fault, node: Option<&str>) -> FaultEffect {
+        let mut effect = FaultEffect::new(records, fault, node);
+        if let Some((leader, _)) = fault.started.and_then(|start| records.leader(start.saturating_sub(1)))
+            && fault.nodes.len() < records.nodes.len()
+        {
+            effect.leader = fault.nodes.iter().find(|node| *node == leader).cloned();
+        }
+        effect
     }
 
     pub fn new(records: &Records, fault: &Fault, node: Option<&str>) -> FaultEffect {
-        let effect = node.filter(|node| hits(fault, node)).map(|node| {
-            if !fault.links_cut.is_empty() {
-                return deed(records, fault, Some(node));
-            }
-            let period = (fault.started.unwrap_or(0), fault.healed.unwrap_or(u64::MAX));
-            let effect = on_nodes(fault, node);
-            match records.life(node).restarts(period)[..] {
-                [restart, ..] if kills(fault, node) => format!("{effect}; {node} restarted at {}", at(restart)),
-                _ => effect,
-            }
-        });
+        let effect = match node {
+            Some(node) if hits(fault, node) => Some(on_node(records, fault, node)),
+            _ => None,
+        };
         let Fault { id, started, healed, .. } = *fault;
         FaultEffect { id, nemesis: fault.nemesis.clone(), fault: named(fault), started, healed, effect, leader: None }
+    }
+}
+
+fn on_node(records: &Records, fault: &Fault, node: &str) -> String {
+    if !fault.links_cut.is_empty() {
+        return deed(records, fault, Some(node));
+    }
+    let period = (fault.started.unwrap_or(0), fault.healed.unwrap_or(u64::MAX));
+    let effect = on_nodes(fault, node);
+    match records.life(node).restarts(period)[..] {
+        [restart, ..] if kills(fault, node) => format!("{effect}; {node} restarted at {}", at(restart)),
+        _ => effect,
     }
 }
 
@@ -65,8 +71,33 @@ fn touches(link: &Link, node: &str) -> bool {
 }
 
 /// Returns the nodes that a fault without links has hit.
-fn victims(fault: &Fault) -> &[String] {
-    if fault.nodes_down.is_empty() { &fault.nodes } else { &fault.nodes_down }
+pub fn victims(fault: &Fault) -> Vec<String> {
+    if !fault.nodes_down.is_empty() {
+        return fault.nodes_down.clone();
+    }
+    // Some faults count their effects for each node, such as the syncs that they have delayed.
+    let counted = |node: &str| fault.evidence.of_node(node).reduce(u64::max);
+    let has_counted = fault.nodes.iter().any(|node| counted(node) > Some(0));
+    fault.nodes.iter().filter(|node| !has_counted || counted(node) != Some(0)).cloned().collect()
+}
+
+/// Returns whether a fault has stopped a node, or a measurement shows another effect.
+pub fn has_effect(fault: &Fault) -> bool {
+    match fault.evidence.effect {
+        Effect::Installed => true,
+        Effect::Indeterminate => !fault.nodes_down.is_empty(),
+        Effect::Skipped => false,
+    }
+}
+
+/// Returns whether a fault makes the calls on a disk slow or lets them fail.
+pub fn is_of_disk(fault: &Fault) -> bool {
+    FaultKind::of(fault).is_some_and(|kind| matches!(kind.needs, Need::Disk | Need::ServedDisk))
+}
+
+/// Returns whether a fault can make a disk lose changes.
+pub fn loses_data(fault: &Fault) -> bool {
+    is_of_disk(fault) || FaultKind::of(fault).is_some_and(|kind| kind.needs == Need::Power)
 }
 
 /// Returns whether a fault has hit a node or one of its links.
@@ -93,7 +124,7 @@ pub fn kills(fault: &Fault, node: &str) -> bool {
 pub fn deed(records: &Records, fault: &Fault, node: Option<&str>) -> String {
     let links = links(fault);
     if links.is_empty() {
-        return on_nodes(fault, &listed(victims(fault)));
+        return on_nodes(fault, &listed(&victims(fault)));
     }
     let ends: BTreeSet<&str> = links.iter().flat_map(|link| [link.from.as_str(), link.to.as_str()]).collect();
     let node = node.filter(|node| ends.contains(node));

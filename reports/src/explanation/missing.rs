@@ -1,11 +1,9 @@
 //! Finds out from the history whether a violation is a missing write, and when the write was there and when not.
 
 use super::{
-    data::{
-        Item, Kind, is_about, is_final, is_same, may_delete, named_in, names, seen, seen_at, times, writers, written,
-    },
+    answer::Answer,
+    data::{Item, Kind, is_about, is_final, is_same, may_delete, seen, seen_at, times, writers, written},
     records::Records,
-    sign::Answer,
 };
 use crate::text::plain;
 use serde_json::Value;
@@ -29,9 +27,8 @@ pub struct Missing<'a> {
     pub missed: Option<Answer<'a>>,
     /// The last time before that at which it was there. If each node answers from its own data, only the reader counts.
     pub last_seen: u64,
-    /// The nodes that had returned it by then.
-    pub holders: BTreeSet<&'a str>,
-    pub fate: Fate,
+    /// `None` if the history does not tell, for example because the register was written again.
+    pub fate: Option<Fate>,
     /// The value or the element, if it is known.
     pub value: Option<&'a Value>,
 }
@@ -45,8 +42,6 @@ pub enum Fate {
     Lost,
     /// The last read, at this time, lacks it too.
     Gone(u64),
-    /// The history does not tell, for example because the register was written again.
-    Unknown,
 }
 
 /// The state of an item in an answer.
@@ -75,84 +70,115 @@ pub fn find<'a>(
     operations: &'a [WitnessOperation],
     last: &'a WitnessOperation,
 ) -> Option<Missing<'a>> {
-    let is_update = |it: &WitnessOperation| records.operation(it).is_none_or(|known| !known.only_reads());
-    let is_before = |it: &&WitnessOperation| it.outcome == "ok" && it.end.is_some_and(|end| end < last.start);
-    let mut earlier: Vec<&WitnessOperation> = operations.iter().filter(is_before).collect();
-    earlier.sort_by_key(|it| (!is_update(it), Reverse(it.end)));
+    let is_ok = |operation: &WitnessOperation| operation.outcome == Outcome::Ok.name();
+    let is_before = |known: &&WitnessOperation| is_ok(known) && known.end.is_some_and(|end| end < last.start);
+    let mut earlier = Vec::from_iter(operations.iter().filter(is_before));
+    earlier.sort_by_key(|known| (records.operation(known).is_some_and(Operation::only_reads), Reverse(known.end)));
     let read = records.operation(last);
     if read.is_some_and(|read| read.f == "take") {
         // A queue may have lost a job, or only skipped it, and no answer shows when.
         return None;
     }
-    let is_loss = violation.is_loss();
     let mut unjudged = None;
     for known in earlier.into_iter().take(CANDIDATES_MAX) {
-        let mut subjects = read.map(|read| Subject::all(records, known, read)).unwrap_or_default();
-        subjects
-            .sort_by_key(|it| Reverse((is_about(violation, it.item.key), names(&violation.summary, it.item.value))));
-        let views: Vec<View> = subjects.iter().zip(read.into_iter().cycle()).map(|(it, read)| it.view(read)).collect();
-        if let Some(at) = views.iter().position(|view| *view == View::Lacks) {
-            return subjects[at].follow(records, violation, known, last);
+        let mut is_shown = false;
+        if let Some(read) = read {
+            let mut subjects = Subject::all(records, known, read);
+            subjects.sort_by_key(|subject| !is_about(violation, subject.item.key));
+            if let Some(subject) = subjects.iter().find(|subject| subject.view(read) == View::Lacks) {
+                return subject.follow(records, violation, known, last);
+            }
+            is_shown = subjects.iter().any(|subject| subject.view(read) == View::Shows);
         }
-        unjudged = unjudged.or((!views.contains(&View::Shows)).then_some(known));
+        if !is_shown {
+            unjudged = unjudged.or(Some(known));
+        }
+    }
+    if !violation.is_loss() {
+        return None;
     }
     // The checker has found a loss in data that is not read here, such as the messages of a queue or a log.
-    let is_write =
-        |it: &WitnessOperation| it.outcome == "ok" && records.operation(it).is_some_and(|it| it.f == "enqueue");
-    let (known, missed) = match operations.iter().all(is_write) {
-        true => (operations.iter().min_by_key(|it| it.end)?, None),
-        false => (unjudged?, Answer::of(records, last)),
+    let is_enqueue = |known: &WitnessOperation| {
+        is_ok(known) && records.operation(known).is_some_and(|operation| operation.f == "enqueue")
     };
-    let known = Answer::of(records, known).filter(|_| is_loss)?;
-    Some(Missing { last_seen: known.end, known, missed, holders: BTreeSet::new(), fate: Fate::Lost, value: None })
+    let (known, missed) = if operations.iter().all(is_enqueue) {
+        (operations.iter().min_by_key(|known| known.end)?, None)
+    } else {
+        (unjudged?, Answer::of(records, last))
+    };
+    let known = Answer::of(records, known)?;
+    Some(Missing { last_seen: known.end, known, fate: missed.is_some().then_some(Fate::Lost), missed, value: None })
+}
+
+/// Returns the items that an earlier operation saw at the keys of a read. Of a collection, it is one that the read lacks.
+fn seen_before<'a>(operation: &'a Operation, read: &Operation) -> Vec<Item<'a>> {
+    let mut items = Vec::new();
+    for (key, value) in seen(operation) {
+        let Some(later) = seen_at(read, key) else { continue };
+        match value.as_array() {
+            Some(elements) => {
+                let kept: BTreeSet<String> = later.as_array().into_iter().flatten().map(plain).collect();
+                let element = elements.iter().find(|element| !kept.contains(&plain(element))).or(elements.first());
+                items.extend(element.map(|value| Item { key, value, kind: Kind::Element }));
+            }
+            None if !value.is_null() => items.push(Item { key, value, kind: Kind::Value }),
+            None => {}
+        }
+    }
+    items
+}
+
+/// Returns the operations that may have written each value of a register.
+fn values_of<'a>(operations: &'a [Operation], key: &Value) -> BTreeMap<String, Vec<&'a Operation>> {
+    let mut values = BTreeMap::<_, Vec<_>>::new();
+    for writer in operations.iter().filter(|operation| operation.outcome != Outcome::Fail) {
+        for item in written(writer).iter().filter(|item| item.key == key) {
+            values.entry(plain(item.value)).or_default().push(writer);
+        }
+    }
+    values
 }
 
 impl<'a> Subject<'a> {
     /// Returns what `known` wrote, or else saw, at the keys that `read` saw.
     fn all(records: &Records<'a>, known: &WitnessOperation, read: &Operation) -> Vec<Subject<'a>> {
         let Some(operation) = records.operation(known) else { return Vec::new() };
-        let (mut items, operations) = (written(operation), records.operations);
-        let own = items.len();
-        for (key, value) in seen(operation).into_iter().filter(|_| own == 0) {
-            let Some(later) = seen_at(read, key) else { continue };
-            match value.as_array() {
-                Some(elements) => {
-                    let kept: BTreeSet<String> = later.as_array().into_iter().flatten().map(plain).collect();
-                    let gone: Vec<&Value> = elements.iter().filter(|it| !kept.contains(&plain(it))).collect();
-                    let element = named_in(&known.text, &gone).or(elements.first());
-                    items.extend(element.map(|value| Item { key, value, kind: Kind::Element }));
-                }
-                None if !value.is_null() => items.push(Item { key, value, kind: Kind::Value }),
-                None => {}
+        let operations = records.operations;
+        let is_writer = !written(operation).is_empty();
+        let items = if is_writer { written(operation) } else { seen_before(operation, read) };
+        let subtracts = |other: &Operation| other.f == "add-and-get" && other.input[1].as_i64() < Some(0);
+        let mut subjects = Vec::new();
+        for item in items {
+            let is_visible = match item.kind {
+                // A count that may fall does not show what it lacks.
+                Kind::Count => !operations.iter().any(subtracts),
+                Kind::Element | Kind::Value => seen_at(read, item.key).is_some(),
+            };
+            // An answer may rightly lack an item that a client has deleted.
+            if !is_visible || operations.iter().any(|other| may_delete(other, &item)) {
+                continue;
             }
+            let writer = if is_writer {
+                Some(operation)
+            } else if let [only] = writers(operations, item.key, item.value)[..] {
+                Some(only)
+            } else {
+                None
+            };
+            let values = if item.kind == Kind::Value { values_of(operations, item.key) } else { BTreeMap::new() };
+            subjects.push(Subject { item, writer, values, operations });
         }
-        items.retain(|item| seen_at(read, item.key).is_some() || item.kind == Kind::Count);
-        // An answer may rightly lack an item that a client has deleted.
-        items.retain(|item| !operations.iter().any(|operation| may_delete(operation, item)));
-        let subject = |item: Item<'a>| {
-            let mut values: BTreeMap<String, Vec<&Operation>> = BTreeMap::default();
-            let effective = operations.iter().filter(|it| item.kind == Kind::Value && it.outcome != Outcome::Fail);
-            for writer in effective {
-                for other in written(writer).iter().filter(|other| other.key == item.key) {
-                    values.entry(plain(other.value)).or_default().push(writer);
-                }
-            }
-            let only = || <[_; 1]>::try_from(writers(operations, item.key, item.value)).ok().map(|[writer]| writer);
-            Subject { item, writer: if own > 0 { Some(operation) } else { only() }, values, operations }
-        };
-        // A count that may fall does not show what it lacks.
-        let may_fall = || operations.iter().any(|it| it.f == "add-and-get" && it.input[1].as_i64() < Some(0));
-        items.into_iter().filter(|item| item.kind != Kind::Count || !may_fall()).map(subject).collect()
+        subjects
     }
 
     fn view(&self, operation: &Operation) -> View {
         let Item { key, value, kind } = self.item;
         let has = |has: bool| if has { View::Shows } else { View::Lacks };
         let counted =
-            |count: Option<i64>| count.zip(value.as_i64()).map_or(View::Nothing, |(it, least)| has(it >= least));
+            |count: Option<i64>| count.zip(value.as_i64()).map_or(View::Nothing, |(count, least)| has(count >= least));
         match (kind, seen_at(operation, key)) {
             (Kind::Count, None) if operation.f == "add-and-get" && operation.output[0] == *key => {
-                let sum = operation.output[1].as_i64().filter(|_| operation.outcome == Outcome::Ok);
+                let sum = if operation.outcome == Outcome::Ok { operation.output[1].as_i64() } else { None };
                 counted(sum.zip(operation.input[1].as_i64()).and_then(|(sum, delta)| sum.checked_sub(delta)))
             }
             (_, None) => View::Nothing,
@@ -169,17 +195,17 @@ impl<'a> Subject<'a> {
     fn compare(&self, other: &Value, read: &Operation) -> Option<View> {
         let writer = self.writer?;
         let mut others = self.values.get(&plain(other))?.clone();
-        others.retain(|it| Some(it.call_time) <= read.end_time);
+        others.retain(|other| Some(other.call_time) <= read.end_time);
         let precedes = |one: &Operation, other: &Operation| {
             one.outcome == Outcome::Ok && one.end_time.is_some_and(|end| end < other.call_time)
         };
-        let saw = |it: &Operation| seen_at(it, self.item.key).is_some_and(|seen| is_same(seen, other));
-        let was_seen = || saw(writer) || self.operations.iter().any(|it| precedes(it, writer) && saw(it));
+        let saw = |reader: &Operation| seen_at(reader, self.item.key).is_some_and(|seen| is_same(seen, other));
+        let was_seen = || saw(writer) || self.operations.iter().any(|reader| precedes(reader, writer) && saw(reader));
         match others[..] {
             [] => None,
-            _ if others.iter().all(|it| precedes(it, writer)) => Some(View::Lacks),
-            _ if others.iter().all(|it| precedes(writer, it)) => Some(View::Newer),
-            [_] => was_seen().then_some(View::Lacks),
+            _ if others.iter().all(|other| precedes(other, writer)) => Some(View::Lacks),
+            _ if others.iter().all(|other| precedes(writer, other)) => Some(View::Newer),
+            [_] if was_seen() => Some(View::Lacks),
             _ => None,
         }
     }
@@ -193,74 +219,93 @@ impl<'a> Subject<'a> {
         last: &'a WitnessOperation,
     ) -> Option<Missing<'a>> {
         let (known, mut missed) = (Answer::of(records, known)?, Answer::of(records, last)?);
-        let (is_loss, without) = (violation.is_loss(), format!("read without {}", plain(self.item.value)));
-        if self.item.kind == Kind::Element && records.operation(last).is_some_and(|it| it.f == "read") {
+        let without = format!("read without {}", plain(self.item.value));
+        if self.item.kind == Kind::Element && records.operation(last).is_some_and(|read| read.f == "read") {
             missed.text.clone_from(&without);
         }
-        let reader = missed.node;
-        // Where each node answers from its own data, the reads at other nodes do not show what the reader had.
-        let counts = |it: &'a Operation| records.needs_majority || reader.is_none() || records.node_of(it) == reader;
-        let later = self.operations.iter().filter(|it| it.end_time.is_some_and(|end| end >= known.start));
-        let views: Vec<(&Operation, View)> =
-            later.map(|it| (it, self.view(it))).filter(|(_, view)| *view != View::Nothing).collect();
-        let (before, after) = views.split_at(views.partition_point(|(it, _)| it.call_time < last.start));
-        let kept = before.iter().filter(|(it, view)| *view != View::Lacks && it.end_time < Some(last.start));
-        let last_seen = kept.clone().filter(|(it, _)| counts(it)).map(|(it, _)| it.call_time).fold(known.end, u64::max);
-        let holders = kept.filter(|(_, view)| *view == View::Shows).filter_map(|(it, _)| records.node_of(it));
-        let holders: BTreeSet<&str> = holders.collect();
+        let later = self.operations.iter().filter(|read| read.end_time.is_some_and(|end| end >= known.start));
+        let views = later.map(|read| (read, self.view(read))).filter(|(_, view)| *view != View::Nothing);
+        let views = Vec::from_iter(views);
+        let before = &views[..views.partition_point(|(read, _)| read.call_time < last.start)];
 
-        // A final read shows a loss long after it happened. A replica that has never had the item may only lag.
-        let had_it = |node: &str| known.node == Some(node) || holders.contains(&node);
-        let leads = |node: &str, time| records.leader(time).is_some_and(|(leader, _)| leader == node);
-        let first = before.iter().filter(|(it, view)| is_loss && *view == View::Lacks && it.call_time > last_seen);
-        let lacking = first.map(|(it, _)| *it).filter(|it| counts(it));
-        let mut lacking =
-            lacking.filter(|it| records.node_of(it).is_none_or(|node| had_it(node) || leads(node, it.call_time)));
-        if let Some(first) = lacking.clone().next() {
-            // Other nodes may only pass on the answers of one that had the item and has restarted since.
-            let period = (last_seen, first.end_time?);
-            let has_restarted = |node: &str| had_it(node) && !records.life(node).restarts(period).is_empty();
-            let later = after.iter().filter(|(it, view)| *view == View::Lacks && counts(it)).map(|(it, _)| *it);
-            let is_restarted = |it: &&'a Operation| records.node_of(it).is_some_and(has_restarted);
-            let read = lacking.find(is_restarted).or_else(|| later.clone().find(is_restarted));
-            // A read after a further restart would be explained by that one.
-            let is_same_process = |it: &&'a Operation| {
-                let since = (period.1, it.end_time.unwrap_or(u64::MAX));
-                records.node_of(it).is_some_and(|node| records.life(node).restarts(since).is_empty())
-            };
-            missed = Answer::of_history(records, read.filter(is_same_process).unwrap_or(first), without)?;
+        // Where each node answers from its own data, the reads at other nodes do not show what the reader had.
+        let reader = missed.node;
+        let counts =
+            |read: &'a Operation| records.needs_majority || reader.is_none() || records.node_of(read) == reader;
+        let mut last_seen = known.end;
+        let mut holders = BTreeSet::from_iter(known.node);
+        for (read, view) in
+            before.iter().filter(|(read, view)| *view != View::Lacks && read.end_time < Some(last.start))
+        {
+            if counts(read) {
+                last_seen = last_seen.max(read.call_time);
+            }
+            if *view == View::Shows {
+                holders.extend(records.node_of(read));
+            }
         }
 
-        // A value that was written after the answer says nothing about the write that the answer lacks.
-        let is_proof = |it: &Operation, view: View| match (view, self.item.kind) {
-            (View::Lacks, _) | (_, Kind::Count) => false,
-            (_, Kind::Element) => true,
-            _ => {
-                let writers = seen_at(it, self.item.key).and_then(|value| self.values.get(&plain(value)));
-                let mut writers = writers.into_iter().flatten().filter(|writer| Some(writer.call_time) <= it.end_time);
-                writers.all(|writer| writer.outcome == Outcome::Ok && writer.end_time < Some(last.start))
+        // A final read shows a loss long after it happened. A replica that has never had the item may only lag.
+        let should_have_it = |read: &'a Operation| match records.node_of(read) {
+            Some(node) => {
+                holders.contains(node) || records.leader(read.call_time).is_some_and(|(leader, _)| leader == node)
             }
+            None => true,
         };
-        let since = || after.iter().filter(|(it, _)| Some(it.call_time) > last.end);
-        let is_readers = |it: &'a Operation| reader.is_some() && records.node_of(it) == reader;
-        let lacks = |read: &&(&Operation, View)| read.1 == View::Lacks;
-        let gone = since().next_back().filter(lacks);
-        let stays = gone.is_none() && since().rfind(|(it, _)| is_readers(it)).filter(lacks).is_none();
+        let mut lacking = before.iter().filter(|(read, view)| *view == View::Lacks && read.call_time > last_seen);
+        if violation.is_loss()
+            && let Some((first, _)) = lacking.find(|(read, _)| counts(read) && should_have_it(read))
+        {
+            missed = Answer::of_history(records, first, without)?;
+        }
+
+        let after = Vec::from_iter(views.iter().copied().filter(|(read, _)| Some(read.call_time) > last.end));
+        let is_shown = views.iter().any(|(read, view)| *view == View::Shows && read.call_time > missed.start);
+        let fate = match (self.time_back(records, violation, last, &after), after.last()) {
+            (Some(time), _) => Some(Fate::Back(time)),
+            _ if violation.is_loss() && !is_shown => Some(Fate::Lost),
+            (_, Some((read, View::Lacks))) => read.end_time.map(Fate::Gone),
+            _ => None,
+        };
+        Some(Missing { known, missed: Some(missed), last_seen, fate, value: Some(self.item.value) })
+    }
+
+    /// Returns the end of the first of the reads `after` the answer `last` which shows that the item was not lost.
+    fn time_back(
+        &self,
+        records: &Records<'a>,
+        violation: &Violation,
+        last: &'a WitnessOperation,
+        after: &[(&'a Operation, View)],
+    ) -> Option<u64> {
+        let reader = records.answered_by(last);
+        let is_of_reader = |read: &'a Operation| reader.is_some() && records.node_of(read) == reader;
+        let final_reads = [after.last(), after.iter().rfind(|(read, _)| is_of_reader(read))];
+        if final_reads.into_iter().flatten().any(|(_, view)| *view == View::Lacks) {
+            return None;
+        }
         // A node that is cut off, or a second leader, may still have a write that the others have lost.
-        let speaks_for_all = |it: &'a Operation| {
-            let period = (it.call_time, it.end_time.unwrap_or(u64::MAX));
-            let is_second =
-                records.node_of(it).zip(reader).is_some_and(|(it, reader)| records.leads_beside(it, reader, period));
+        let speaks_for_all = |read: &'a Operation| {
+            let period = (read.call_time, read.end_time.unwrap_or(u64::MAX));
+            let nodes = records.node_of(read).zip(reader);
+            let is_second = nodes.is_some_and(|(node, reader)| records.leads_beside(node, reader, period));
             !is_final(violation) && !is_second && records.in_force(period).all(|fault| fault.links_cut.is_empty())
         };
-        let back = since().find(|(it, view)| stays && is_proof(it, *view) && (is_readers(it) || speaks_for_all(it)));
-        let is_shown = views.iter().any(|(it, view)| *view == View::Shows && it.call_time > missed.start);
-        let fate = match (back.and_then(|(it, _)| it.end_time), gone.and_then(|(it, _)| it.end_time)) {
-            (Some(time), _) => Fate::Back(time),
-            _ if is_loss && !is_shown => Fate::Lost,
-            (_, Some(time)) => Fate::Gone(time),
-            _ => Fate::Unknown,
-        };
-        Some(Missing { known, missed: Some(missed), last_seen, holders, fate, value: Some(self.item.value) })
+        let mut proofs = after.iter().filter(|(read, view)| *view != View::Lacks && self.is_older(read, last.start));
+        proofs.find(|(read, _)| is_of_reader(read) || speaks_for_all(read))?.0.end_time
+    }
+
+    /// Returns whether what a read saw was written before this time. A later value says nothing about the item.
+    fn is_older(&self, read: &Operation, time: u64) -> bool {
+        match self.item.kind {
+            Kind::Count => false,
+            Kind::Element => true,
+            Kind::Value => {
+                let writers = seen_at(read, self.item.key).and_then(|value| self.values.get(&plain(value)));
+                let mut writers =
+                    writers.into_iter().flatten().filter(|writer| Some(writer.call_time) <= read.end_time);
+                writers.all(|writer| writer.outcome == Outcome::Ok && writer.end_time < Some(time))
+            }
+        }
     }
 }

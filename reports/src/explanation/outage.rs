@@ -1,10 +1,6 @@
 //! Describes an outage: who led, and how the operations ended.
 
-use super::{
-    effect::{deed, hits},
-    records::Records,
-    sign::Sign,
-};
+use super::records::Records;
 use crate::text::{at, between, clip, count};
 use serde::Serialize;
 use std::{cmp::Reverse, collections::BTreeMap};
@@ -14,8 +10,6 @@ use whitewater_model::history::{MISMATCH, Operation, Outcome};
 const LISTED_MAX: usize = 3;
 /// The greatest length of an error.
 const ERROR_MAX: usize = 70;
-/// The number of moments of an outage at which its leader is looked up.
-const SAMPLES: u64 = 100;
 
 /// A period in which no operation succeeded.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -49,8 +43,13 @@ pub struct Errors {
 }
 
 fn obstacle(records: &Records, node: &str, moment: u64) -> Option<&'static str> {
-    let is_isolated = || records.isolating(node, (moment, moment)).is_some();
-    records.life(node).is_paused(moment).then_some("stopped").or_else(|| is_isolated().then_some("without a majority"))
+    if records.life(node).is_paused(moment) {
+        Some("stopped")
+    } else if records.isolating(node, (moment, moment)).is_some() {
+        Some("without a majority")
+    } else {
+        None
+    }
 }
 
 impl Outage {
@@ -64,7 +63,8 @@ impl Outage {
         leaders.sort_by_key(|leadership| leadership.start);
 
         let (mut counts, mut unanswered) = (BTreeMap::<&str, u64>::new(), 0);
-        for Operation { outcome, error, end_time, .. } in records.operations.iter().take_while(|it| it.call_time < end)
+        for Operation { outcome, error, end_time, .. } in
+            records.operations.iter().take_while(|operation| operation.call_time < end)
         {
             match end_time.filter(|time| *time <= end) {
                 None => unanswered += 1,
@@ -109,46 +109,5 @@ impl Outage {
         parts.extend((others > 0).then(|| format!("{}× other errors", count(others))));
         parts.extend((self.unanswered > 0).then(|| format!("{}× no answer yet", count(self.unanswered))));
         if parts.is_empty() { "none".to_owned() } else { parts.join(" · ") }
-    }
-
-    /// Returns the fault with which the outage began, and whether the cluster had a leader that could have served.
-    pub(super) fn sign<'a>(&self, records: &Records<'a>) -> Option<Sign<'a>> {
-        let (start, end) = (self.start, self.end);
-        let former = records.leader(start).or_else(|| records.last_leader(start)).map(|(leader, _)| leader);
-        // The outage counts from the last success, which may come a little before its fault, or after.
-        let faults = records.in_force((start, start.saturating_add(records.recently()).min(start.midpoint(end))));
-        let distance = |started: Option<u64>| Reverse(started.unwrap_or(0).abs_diff(start));
-        let fault = faults.max_by_key(|it| (former.is_some_and(|leader| hits(it, leader)), distance(it.started)));
-        let began = fault.map(|fault| {
-            let when = if fault.started <= Some(start) { "The outage began under" } else { "Nothing succeeded after" };
-            format!("{when} a fault that {}.", deed(records, fault, former))
-        });
-
-        let step = end.saturating_sub(start) / SAMPLES;
-        let mut able: BTreeMap<&str, u64> = BTreeMap::new();
-        for moment in (0..SAMPLES).map(|sample| start + sample * step + step / 2) {
-            let leader = records.leader(moment).filter(|(node, _)| obstacle(records, node, moment).is_none());
-            leader.into_iter().for_each(|(node, _)| *able.entry(node).or_default() += 1);
-        }
-        let without = SAMPLES - able.values().sum::<u64>();
-        // A share, because a violation counts only the part of the outage in which operations were tried.
-        let share = |samples: u64| match samples {
-            SAMPLES => "all of it".to_owned(),
-            _ => format!("about {} % of it", samples * 100 / SAMPLES),
-        };
-        let led = match able.into_iter().max_by_key(|(_, samples)| *samples) {
-            Some((node, samples)) if 2 * samples > SAMPLES => {
-                let error = self.errors.first().map(|it| format!(", most often with `{}`", clip(&it.error, ERROR_MAX)));
-                let (length, failed) = (share(samples), error.map(|error| format!("failed{error}")));
-                let failed = failed.unwrap_or_else(|| "got no answer".to_owned());
-                Some(format!("{node} led for {length}, and operations still {failed}."))
-            }
-            _ if self.leaders.is_some() && 2 * without > SAMPLES => {
-                Some(format!("For {}, no node was seen to lead with a majority.", share(without)))
-            }
-            _ => None,
-        };
-        let sentences: Vec<String> = began.into_iter().chain(led).collect();
-        (!sentences.is_empty()).then(|| Sign::circumstantial(sentences.join(" "), fault))
     }
 }

@@ -54,7 +54,10 @@ impl Race {
     pub(super) fn of(run: &Run, violation: &Violation) -> Option<Race> {
         let time = violation.time;
         let faults = run.faults.iter().filter(|fault| time.is_none_or(|time| fault.started <= Some(time)));
-        let all = Some(faults.map(pauses::count).sum::<u64>()).filter(|all| *all > 0)?;
+        let all: u64 = faults.map(pauses::count).sum();
+        if all == 0 {
+            return None;
+        }
         let replay = run.dir.race().join("run");
         let is_replay = replay.exists();
         let shown = if is_replay { RunDir::new(replay) } else { run.dir.clone() };
@@ -83,7 +86,7 @@ impl Race {
         let is_located = left <= PAUSES_MAX as u64 || results.faults.iter().any(pauses::has_place);
         if is_located || results.faults.iter().any(pauses::has_limit) {
             let all = results.checkers.values().flat_map(|checker| &checker.violations);
-            let seen = all.filter(|it| it.property == violation.property).filter_map(|it| it.time).min();
+            let seen = all.filter(|other| other.property == violation.property).filter_map(|other| other.time).min();
             race.read_pauses(&shown, results.epoch, seen.unwrap_or(u64::MAX));
         }
         if left > 0 && race.pauses.is_empty() {
@@ -115,13 +118,9 @@ impl Race {
                 ),
             };
         }
-        race.cause = last.filter(|_| is_replay && controls.runs > 0).and_then(|pause| {
-            let first = pause.own_frames().next()?;
-            let caller = pause.own_frames().find_map(|frame| frame.function.as_ref()).filter(|_| !first.is_named());
-            let below = caller.map(|function| format!(", below {function}")).unwrap_or_default();
-            let controls = plural(controls.runs, "run", "runs");
-            Some(format!("a race: a replay has the violation if a thread pauses at {first}{below}; {controls} without pauses did not"))
-        });
+        if is_replay && controls.runs > 0 {
+            race.cause = last.and_then(|pause| pause.proof(controls.runs));
+        }
         Some(race)
     }
 
@@ -138,7 +137,7 @@ impl Race {
             // The stubs through which a program calls its libraries have no lines, even if the program has.
             let has_lines = |binary| known.values().flatten().any(|frame| frame.binary == binary && frame.line.is_ok());
             if let Some(Frame { line: Err(reason), binary, .. }) =
-                frames.first().filter(|it| !has_lines(it.binary.clone()))
+                frames.first().filter(|frame| !has_lines(frame.binary.clone()))
             {
                 self.hint = Some(format!("{} {reason}.", binary.display()));
             }
@@ -171,6 +170,19 @@ impl Pause {
     pub fn describe(&self) -> String {
         let length = duration_of(Duration::from_nanos(self.length));
         format!("thread {} of {} stood for {length} at {}", self.thread, self.node, self.place)
+    }
+
+    /// Says what the replays have shown about it. `controls` is the number of runs without pauses.
+    fn proof(&self, controls: u64) -> Option<String> {
+        let first = self.own_frames().next()?;
+        let below = match self.own_frames().find_map(|frame| frame.function.as_ref()) {
+            Some(function) if !first.is_named() => format!(", below {function}"),
+            _ => String::new(),
+        };
+        let controls = plural(controls, "run", "runs");
+        Some(format!(
+            "A replay has the violation if a thread pauses at {first}{below}; {controls} without pauses did not."
+        ))
     }
 
     /// Returns the frames of the system, or all if it has none.

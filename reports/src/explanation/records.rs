@@ -1,7 +1,7 @@
 //! The records of a run, and what they say about a node at a moment.
 
 use super::{
-    effect::{hits, kills},
+    effect::{has_effect, hits, kills},
     log::{Entry, LogPosition, NodeLog},
 };
 use crate::{
@@ -93,8 +93,10 @@ impl<'a> Records<'a> {
 
     /// Returns whether a node acted as a leader in a period in which another one led, too, and not in an earlier term.
     pub fn leads_beside(&self, node: &str, other: &str, period: (u64, u64)) -> bool {
-        let term = |node| self.active_state(node, period).filter(|it| it.role == State::Leader).map(|it| it.term);
-        node != other && term(node).zip(term(other)).is_some_and(|(own, others)| own <= others)
+        let (Some(own), Some(others)) = (self.active_state(node, period), self.active_state(other, period)) else {
+            return false;
+        };
+        node != other && own.role == State::Leader && others.role == State::Leader && own.term <= others.term
     }
 
     /// Returns the position of a node's log.
@@ -151,15 +153,25 @@ impl<'a> Records<'a> {
 
     /// Returns the node that answered an operation of a witness, if that is known.
     pub fn answered_by(&self, operation: &'a WitnessOperation) -> Option<&'a str> {
-        let is_assumed = self.are_nodes_assumed || operation.outcome != "ok" && self.are_error_nodes_assumed;
-        let recorded = || self.operation(operation)?.node.as_deref();
-        operation.node.as_deref().or_else(recorded).filter(|_| !is_assumed && operation.outcome != "info")
+        let outcomes = [Outcome::Ok, Outcome::Fail, Outcome::Info];
+        if !self.names_its_node(outcomes.into_iter().find(|outcome| outcome.name() == operation.outcome)?) {
+            return None;
+        }
+        operation.node.as_deref().or_else(|| self.operation(operation)?.node.as_deref())
     }
 
     /// The same for an operation of the history.
     pub fn node_of(&self, operation: &'a Operation) -> Option<&'a str> {
-        let is_assumed = self.are_nodes_assumed || operation.outcome != Outcome::Ok && self.are_error_nodes_assumed;
-        operation.node.as_deref().filter(|_| !is_assumed && operation.outcome != Outcome::Info)
+        if self.names_its_node(operation.outcome) { operation.node.as_deref() } else { None }
+    }
+
+    /// Returns whether an operation with this outcome has the node that really answered it.
+    fn names_its_node(&self, outcome: Outcome) -> bool {
+        match outcome {
+            Outcome::Ok => !self.are_nodes_assumed,
+            Outcome::Fail => !self.are_nodes_assumed && !self.are_error_nodes_assumed,
+            Outcome::Info => false,
+        }
     }
 
     /// Returns for how long the end of a fault may still explain what a node does, in ns.
@@ -174,9 +186,14 @@ impl<'a> Records<'a> {
         begun.filter(move |fault| fault.healed.is_none_or(|healed| healed >= start))
     }
 
+    /// Returns those of them that had an effect.
+    pub fn effective(&self, period: (u64, u64)) -> impl Iterator<Item = &'a Fault> + use<'a> {
+        self.in_force(period).filter(|fault| has_effect(fault))
+    }
+
     /// Returns the last fault that hit a node in a period.
     pub fn last_hit(&self, node: &str, period: (u64, u64)) -> Option<&'a Fault> {
-        self.in_force(period).filter(|fault| hits(fault, node)).max_by_key(|fault| fault.started)
+        self.effective(period).filter(|fault| hits(fault, node)).max_by_key(|fault| fault.started)
     }
 
     /// Returns the fault that had ended the process of a node which was down, or started, at this moment.
@@ -215,7 +232,7 @@ impl<'a> Records<'a> {
         }
         let separates = |fault: &&Fault| {
             let mut others = self.nodes.iter().filter(|other| *other != node);
-            others.any(|other| cuts(fault, node, other) || fault.nodes_down.contains(other) && is_absent(other))
+            others.any(|other| cuts(fault, node, other) || (fault.nodes_down.contains(other) && is_absent(other)))
         };
         faults.into_iter().filter(separates).max_by_key(|fault| (!fault.links_cut.is_empty(), fault.started))
     }

@@ -1,80 +1,82 @@
-//! Chooses and orders the faults that an explanation lists, by the results of replays.
+//! Decides which faults an explanation names.
+//!
+//! A fault is *direct* if the records show that it has hit the failing request, value or node. It is *needless* if a
+//! replay has had the violation without it. The story has only the direct faults that are not needless. If there are
+//! none, it has those that replays could not remove, or the only fault that had an effect.
 
-use super::{
-    Crash, ExplainedViolation, Records,
-    effect::{FaultEffect, hits},
-};
-use whitewater_model::{
-    checker::{Violation, Witness},
-    history::{Effect, Fault},
-};
+use super::{account::Account, effect::has_effect, observation::Observation, records::Records};
+use std::cmp::Reverse;
+use whitewater_model::history::Fault;
 use whitewater_search::shrink::NeededFaults;
 
-impl ExplainedViolation {
-    /// Lists the faults that were enough in a replay, and drops what blames the others. In that replay, a later fault may have done
-    /// the harm of one that was left out. So one stays if a later one is like it or hits its node meanwhile, or if it was in
-    /// force at one of the `losses`. The `direct` faults have hit the process that failed. They stay if none of them was
-    /// enough, because the replay has then had the failure of another process.
-    pub(super) fn keep_faults(
-        &mut self,
-        records: &Records,
-        violation: &Violation,
-        needed: &NeededFaults,
-        losses: &[u64],
-        direct: &[u64],
-    ) {
-        let until = self.time.unwrap_or(u64::MAX);
-        let since = match &violation.witness {
-            Witness::Operations { operations, .. } => operations.iter().map(|it| it.start).min().unwrap_or(0),
-            _ => 0,
-        };
-        let is_replaced = |fault: &&Fault| {
-            let mut later =
-                records.faults.iter().filter(|it| needed.enough.contains(&it.id) && it.started > fault.started);
-            let overlaps = |it: &Fault| {
-                fault.healed.is_none_or(|end| Some(end) >= it.started) && it.nodes.iter().any(|node| hits(fault, node))
-            };
-            later.any(|it| it.nemesis == fault.nemesis || fault.evidence.effect == Effect::Installed && overlaps(it))
-        };
-        let is_harmful = |fault: &&Fault| !fault.links_cut.is_empty() || !fault.nodes_down.is_empty();
-        let at_losses = losses.iter().flat_map(|time| records.in_force((*time, *time))).filter(is_harmful);
-        let mut kept = needed.enough.clone();
-        if !direct.iter().any(|id| kept.contains(id)) {
-            kept.extend(direct);
-        }
-        kept.extend(records.in_force((since, until)).filter(is_replaced).chain(at_losses).map(|fault| fault.id));
-        let (enough, needless): (Vec<_>, Vec<_>) =
-            records.in_force((0, until)).partition(|fault| kept.contains(&fault.id));
-        self.needless = needless.iter().map(|fault| fault.id).collect();
-        self.cause.take_if(|cause| cause.fault.is_some_and(|id| self.needless.contains(&id)));
-        self.faults.retain(|fault| kept.contains(&fault.id));
-        let node = self.node.as_ref().map(|node| node.name.as_str());
-        for fault in enough.into_iter().rev() {
-            if self.faults.iter().all(|listed| listed.id != fault.id) {
-                self.faults.push(FaultEffect::new(records, fault, node));
+/// The greatest number of faults in a story.
+const TOLD_MAX: usize = 3;
+
+pub struct Relevance<'a> {
+    /// The faults that may matter: the direct ones, and then the others, the latest first.
+    pub listed: Vec<&'a Fault>,
+    /// Those of them that are steps of the story.
+    pub told: Vec<&'a Fault>,
+    pub direct: Vec<u64>,
+    pub needless: Vec<u64>,
+    /// The faults that had begun before the violation.
+    pub begun: Vec<&'a Fault>,
+    pub is_before_faults: bool,
+}
+
+impl<'a> Relevance<'a> {
+    /// `traced` are the IDs of the faults that are direct, besides those that the account names.
+    pub fn of(
+        records: &Records<'a>,
+        account: &Account<'a>,
+        outage: Option<(u64, u64)>,
+        traced: &[u64],
+        needed: Option<&NeededFaults>,
+    ) -> Relevance<'a> {
+        let period = outage.or(account.period);
+        let begun = Vec::from_iter(records.in_force((0, period.map_or(u64::MAX, |(_, end)| end))));
+        let mut direct = traced.to_vec();
+        direct.extend(account.observations.iter().filter_map(Observation::fault).map(|fault| fault.id));
+
+        let is_needless = |id: &u64| needed.is_some_and(|needed| !needed.enough.contains(id));
+        let needless = Vec::from_iter(begun.iter().map(|fault| fault.id).filter(is_needless));
+        direct.retain(|id| !needless.contains(id));
+        let is_reduced = needed.is_some_and(|needed| !needed.is_cut_short);
+        let is_in_period = |fault: &Fault| period.is_some_and(|(start, _)| fault.healed.is_none_or(|end| end >= start));
+        let may_matter = |fault: &&Fault| {
+            if direct.contains(&fault.id) {
+                true
+            } else if needless.contains(&fault.id) || !has_effect(fault) {
+                false
+            } else {
+                is_reduced || is_in_period(fault)
             }
+        };
+        let mut listed = Vec::from_iter(begun.iter().copied().filter(may_matter));
+        listed.sort_by_key(|fault| (!direct.contains(&fault.id), Reverse(fault.started)));
+
+        let mut told = Vec::from_iter(listed.iter().copied().filter(|fault| direct.contains(&fault.id)));
+        let left = begun.iter().filter(|fault| has_effect(fault) && !needless.contains(&fault.id)).count();
+        if told.is_empty() && (left == 1 || (is_reduced && left <= TOLD_MAX)) {
+            told.clone_from(&listed);
         }
+        told.truncate(TOLD_MAX);
+        Relevance { is_before_faults: begun.is_empty(), listed, told, direct, needless, begun }
     }
 
-    /// Puts the last faults that have hit a crashed node first.
-    pub(super) fn begin_with_crashed_node(&mut self, records: &Records) {
-        let Some(node) = self.node.as_ref().filter(|node| node.has_ended) else { return };
-        let last = records.last_hit(&node.name, (0, node.time)).filter(|fault| !self.needless.contains(&fault.id));
-        if let Some(last) = last.filter(|last| self.faults.iter().all(|listed| listed.id != last.id)) {
-            self.faults.push(FaultEffect::new(records, last, Some(&node.name)));
-        }
-        self.faults.sort_by_key(|fault| (fault.effect.is_none(), std::cmp::Reverse(fault.started)));
+    /// Puts the fault first whose loss of data replays have shown to matter. That outweighs a replay without it, in which
+    /// a later fault may have lost the same data.
+    pub fn add_proved(&mut self, fault: &'a Fault) {
+        self.needless.retain(|id| *id != fault.id);
+        self.direct.retain(|id| *id != fault.id);
+        self.direct.insert(0, fault.id);
+        self.listed.retain(|listed| listed.id != fault.id);
+        self.listed.insert(0, fault);
+        self.told.retain(|told| told.id != fault.id && self.direct.contains(&told.id));
+        self.told.insert(0, fault);
     }
 
-    /// Only the first faults are shown, so those of the incident whose steps are shown come first.
-    pub(super) fn put_first(&mut self, records: &Records, crash: &Crash) {
-        let time = crash.incidents[crash.focus].time;
-        let decisive = Vec::from_iter(records.in_force((time, time)).filter(|fault| hits(fault, &crash.node)));
-        self.faults.sort_by_key(|listed| decisive.iter().all(|fault| fault.id != listed.id));
-        if let Some(fault) = crash.proved_fault() {
-            self.needless.retain(|id| *id != fault.id);
-            let listed = self.faults.extract_if(.., |listed| listed.id == fault.id).last();
-            self.faults.insert(0, listed.unwrap_or_else(|| fault.clone()));
-        }
+    pub fn is_told(&self, fault: u64) -> bool {
+        self.told.iter().any(|told| told.id == fault)
     }
 }

@@ -1,8 +1,7 @@
-//! Formats an explanation for a terminal: the failure, its cause, its story, and the next commands.
+//! Formats an explanation for a terminal: the failure, what is known about it, its story, and the next commands.
 
 use super::{
-    Crash, Explanation, NextCommand, Outage, Story,
-    crash::Replays,
+    Crash, Explanation, NextCommand, Outage, Row, Story,
     effect::FaultEffect,
     moment::Moment,
     proof::Proof,
@@ -10,7 +9,7 @@ use super::{
     violation::{DecisiveNode, ExplainedViolation},
 };
 use crate::{
-    text::{at, clip, count, plural},
+    text::{at, clip, count},
     verdict,
     violations::{failed_program, verb},
     wrap::{COLUMNS, wrap},
@@ -25,42 +24,31 @@ const BESIDE: usize = 14;
 const COMMAND: usize = 26;
 /// The greatest number of faults that are listed.
 const FAULTS_MAX: usize = 3;
+/// The greatest number of lines of one statement.
+const ROW_LINES: usize = 12;
 /// The greatest number of lines with the words of a program.
 const SAID_MAX: usize = 5;
-
-pub struct CauseRow<'a> {
-    pub name: &'static str,
-    pub text: &'a str,
-    /// Whether the records or replays show that the text names the cause.
-    pub is_cause: bool,
-}
 
 impl Explanation {
     pub fn text(&self) -> String {
         let mut lines = Vec::new();
         let labels = &self.labels;
-        let cause_row = |it: &CauseRow| row(it.name, &labels.apply(it.text), 8);
+        let rows = |rows: Vec<Row>| {
+            Vec::from_iter(rows.iter().flat_map(|Row { name, text, .. }| row(name, &labels.apply(text), ROW_LINES)))
+        };
         let story = self.story.iter().flat_map(Story::lines);
         match (&self.violation, &self.moment, &self.proof) {
             (Some(violation), ..) => {
                 lines.extend(self::violation(violation, labels));
-                let (causes, others): (Vec<_>, Vec<_>) = self.cause_rows().into_iter().partition(|row| row.is_cause);
-                lines.extend(causes.iter().flat_map(cause_row));
+                lines.extend(rows(self.argument_rows()));
+                lines.extend(rows(self.leading_rows()));
                 lines.extend(story);
-                lines.push(String::new());
-                lines.extend(others.iter().flat_map(cause_row));
-                let direct =
-                    self.timeline.iter().flat_map(|it| &it.thread).map(|it| it.faults.len()).find(|count| *count > 0);
-                lines.extend(faults(
-                    &violation.faults,
-                    no_faults(violation),
-                    direct.unwrap_or(FAULTS_MAX).min(FAULTS_MAX),
-                    labels,
-                ));
-                lines.extend(needless(violation).iter().flat_map(|text| row("", text, 2)));
-                if self.needed.as_ref().is_some_and(|needed| needed.is_cut_short) {
-                    lines.extend(row("", "A greater --budget may rule out more faults.", 1));
+                if !violation.is_case() {
+                    lines.push(String::new());
+                    lines.extend(rows(self.timeline_rows()));
+                    lines.extend(faults(&violation.faults, no_faults(violation), FAULTS_MAX, labels));
                 }
+                lines.extend(rows(self.closing_rows()));
                 lines.extend(self.certain.iter().flat_map(|text| row("certain", text, 4)));
             }
             (_, Some(moment), _) => lines.extend(self::moment(moment, labels)),
@@ -69,7 +57,7 @@ impl Explanation {
                 lines.extend(verdict::text(self.verdict, &reason, self.exit, COLUMNS).lines().map(str::to_owned));
                 lines.extend(story);
                 lines.push(String::new());
-                lines.extend(self.cause_rows().iter().flat_map(cause_row));
+                lines.extend(rows(self.timeline_rows()));
                 lines.extend(self::proof(proof));
             }
             _ => {}
@@ -87,55 +75,6 @@ impl Explanation {
     #[doc(hidden)]
     pub fn details(&self) -> String {
         joined(self.timeline.iter().flat_map(super::Paths::lines).chain(self.crash.iter().flat_map(Crash::lines)))
-    }
-
-    /// Returns the rows about the cause, and those that tell what the timeline has shown. A row without a name continues the
-    /// one before it.
-    pub(crate) fn cause_rows(&self) -> Vec<CauseRow<'_>> {
-        let mut rows = self.conclusions();
-        for (name, sentences) in
-            self.timeline.iter().flat_map(|it| [("the write", it.facts()), ("waits", &it.waits[..])])
-        {
-            let names = [name].into_iter().chain(std::iter::repeat(""));
-            rows.extend(sentences.iter().zip(names).map(|(text, name)| CauseRow { name, text, is_cause: false }));
-        }
-        rows
-    }
-
-    /// A proof by replays, or the path of a write, replaces what the records suggest.
-    fn conclusions(&self) -> Vec<CauseRow<'_>> {
-        let Some(violation) = &self.violation else { return Vec::new() };
-        let replays = self.crash.as_ref().and_then(|crash| crash.replays.as_ref());
-        if let Some(Replays { cause_text: Some(cause), text, is_of_other, .. }) = replays {
-            let name = if *is_of_other { "similar case" } else { "cause" };
-            return vec![
-                CauseRow { name, text: cause, is_cause: !is_of_other },
-                CauseRow { name: "proof", text, is_cause: false },
-            ];
-        }
-        if let Some(cause) = self.race.as_ref().and_then(|race| race.cause.as_ref()) {
-            return vec![CauseRow { name: "likely cause", text: cause, is_cause: true }];
-        }
-        let of_replays = replays.map(|replays| CauseRow { name: "replays", text: &replays.text, is_cause: false });
-        if self.timeline.as_ref().is_some_and(|timeline| !timeline.facts().is_empty()) {
-            return Vec::from_iter(of_replays);
-        }
-        let (shown, circumstance): (Vec<_>, Vec<_>) = violation.cause.iter().partition(|cause| cause.is_shown);
-        let mut rows =
-            Vec::from_iter(shown.iter().map(|it| CauseRow { name: "likely cause", text: &it.text, is_cause: true }));
-        let of_disk = self.crash.as_ref().and_then(|crash| crash.context.as_ref()).filter(|_| shown.is_empty());
-        if shown.is_empty() && violation.is_before_faults {
-            rows.push(CauseRow {
-                name: "context",
-                text: "No fault had begun, so it happens without faults.",
-                is_cause: false,
-            });
-        }
-        let circumstance = circumstance.iter().filter(|_| self.timeline.is_none());
-        let context = of_disk.into_iter().chain(circumstance.map(|cause| &cause.text));
-        rows.extend(context.map(|text| CauseRow { name: "context", text, is_cause: false }));
-        rows.extend(of_replays);
-        rows
     }
 }
 
@@ -159,7 +98,7 @@ fn violation(violation: &ExplainedViolation, labels: &NodeLabels) -> Vec<String>
     }
     lines.extend(said.flat_map(|(line, name)| row(name, line, 3)).take(SAID_MAX));
     match (&violation.outage, &violation.node) {
-        (Some(it), _) => lines.extend(outage(it, 4)),
+        (Some(period), _) => lines.extend(outage(period, 4)),
         (None, Some(node)) => lines.extend(row("node", &describe(node), 3)),
         (None, None) => {}
     }
@@ -173,27 +112,15 @@ fn outage(outage: &Outage, error_lines: usize) -> Vec<String> {
 
 /// Returns the words for a violation that lists no faults.
 pub fn no_faults(violation: &ExplainedViolation) -> &'static str {
-    match violation.time.is_some() || violation.key.is_some() || violation.is_before_faults {
-        _ if !violation.needless.is_empty() => "none is known to matter",
-        true => "none was in force",
-        false => "not known, because the violation has no time",
-    }
-}
-
-/// Returns a sentence about the faults that replays have ruled out.
-pub fn needless(violation: &ExplainedViolation) -> Option<String> {
-    let count = violation.needless.len() as u64;
-    let faults = if violation.faults.is_empty() {
-        plural(count, "fault", "faults")
+    if violation.is_before_faults {
+        "none had begun"
+    } else if !violation.needless.is_empty() {
+        "none is known to matter"
+    } else if violation.time.is_some() || violation.key.is_some() {
+        "none with a measured effect was in force"
     } else {
-        plural(count, "other fault", "other faults")
-    };
-    (!violation.needless.is_empty()).then(|| {
-        format!(
-            "You can ignore {faults}: a replay fails in the same way without {}.",
-            if count == 1 { "it" } else { "them" }
-        )
-    })
+        "not known, because the violation has no time"
+    }
 }
 
 /// Describes what a node did, and its state then, such as `n3: read → 3, as the leader of term 4, with commit index 120
@@ -226,10 +153,14 @@ fn role(state: &NodeState) -> String {
 /// Describes a fault with its period and what it did.
 pub fn describe_fault(fault: &FaultEffect) -> String {
     let from = fault.started.map_or_else(|| "never".to_owned(), at);
-    let to = fault.healed.map_or_else(|| "the end".to_owned(), at);
+    let period = match fault.healed.map(at) {
+        Some(to) if to == from => format!("at {from}"),
+        Some(to) => format!("from {from} to {to}"),
+        None => format!("from {from} to the end"),
+    };
     let effect = fault.effect.as_ref().map(|effect| format!(": {effect}")).unwrap_or_default();
     let leader = fault.leader.as_ref().map(|leader| format!("; {leader} had led")).unwrap_or_default();
-    format!("{} ({from} to {to}){effect}{leader}", fault.fault)
+    format!("{}, {period}{effect}{leader}", fault.fault)
 }
 
 /// Lists at most `most` faults. `none` is the text if there are none.
@@ -240,9 +171,8 @@ fn faults(faults: &[FaultEffect], none: &str, most: usize, labels: &NodeLabels) 
     let (told, others) = faults.split_at(faults.len().min(most));
     let names = ["faults"].into_iter().chain(std::iter::repeat(""));
     let mut lines: Vec<String> =
-        told.iter().zip(names).flat_map(|(fault, name)| row(name, &labels.apply(&describe_fault(fault)), 2)).collect();
+        told.iter().zip(names).flat_map(|(fault, name)| row(name, &labels.apply(&describe_fault(fault)), 3)).collect();
     if !others.is_empty() {
-        // The order is only a guess at which faults matter, so the nemeses of the others are named, too.
         let nemeses = Vec::from_iter(BTreeSet::from_iter(others.iter().map(|fault| fault.nemesis.as_str())));
         lines.extend(row("", &format!("and {} more ({})", others.len(), nemeses.join(", ")), 2));
     }
@@ -304,9 +234,8 @@ pub(super) fn row(name: &str, text: &str, lines_max: usize) -> Vec<String> {
 /// Returns the lines of each command: its label with the command beside it, or below it if one of them is long.
 fn next(commands: &[NextCommand]) -> Vec<Vec<String>> {
     let fit = commands.iter().all(|next| COMMAND + next.command.chars().count() <= COLUMNS);
-    let lines = |NextCommand { shows, command }: &NextCommand| match fit {
-        true => vec![format!("{shows:<COMMAND$}{command}")],
-        false => vec![format!("{shows}:"), command.clone()],
+    let lines = |NextCommand { shows, command }: &NextCommand| {
+        if fit { vec![format!("{shows:<COMMAND$}{command}")] } else { vec![format!("{shows}:"), command.clone()] }
     };
     commands.iter().map(lines).collect()
 }

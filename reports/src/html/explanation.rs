@@ -2,9 +2,7 @@
 
 use super::{prose, violation::anchor};
 use crate::{
-    explanation::{
-        CauseRow, ExplainedViolation, Explanation, Outage, Proof, describe, describe_fault, needless, no_faults,
-    },
+    explanation::{ExplainedViolation, Explanation, Outage, Proof, Row, describe, describe_fault, no_faults},
     text::{at, clip},
     violations::{failed_program, verb},
     wrap::options,
@@ -31,6 +29,7 @@ pub fn conclusion(explanation: &Explanation) -> Markup {
 pub fn rows(explanation: &Explanation) -> Markup {
     html! {
         @match &explanation.violation { Some(violation) => (faults(violation, &explanation.labels)), None => (causes(explanation)) }
+        (statements(explanation.closing_rows(), &explanation.labels))
         @if let Some(certain) = &explanation.certain { dt { "Certain" } dd { (prose(certain)) } }
         @if let Some(proof) = &explanation.proof { (self::proof(proof)) }
         @if !explanation.commands.is_empty() {
@@ -41,11 +40,15 @@ pub fn rows(explanation: &Explanation) -> Markup {
 }
 
 pub fn causes(explanation: &Explanation) -> Markup {
+    statements([explanation.leading_rows(), explanation.timeline_rows()].concat(), &explanation.labels)
+}
+
+fn statements(rows: Vec<Row>, labels: &NodeLabels) -> Markup {
     html! {
-        @for CauseRow { name, text, is_cause } in explanation.cause_rows() {
+        @for Row { name, text, is_main } in rows {
             (term(name))
-            @let text = &explanation.labels.apply(text);
-            dd { @if is_cause { strong { (prose(text)) } } @else { (prose(text)) } }
+            @let text = &labels.apply(&text);
+            dd { @if is_main { strong { (prose(text)) } } @else { (prose(text)) } }
         }
     }
 }
@@ -86,8 +89,7 @@ fn faults(violation: &ExplainedViolation, labels: &NodeLabels) -> Markup {
         dt { "Faults" }
         dd { @if violation.faults.is_empty() { (no_faults(violation)) }
             @for fault in violation.faults.iter().take(FAULTS_MAX) { div { (labels.apply(&describe_fault(fault))) } }
-            @if violation.faults.len() > FAULTS_MAX { div { "and " (violation.faults.len() - FAULTS_MAX) " more" } }
-            @if let Some(text) = needless(violation) { div { (text) } } }
+            @if violation.faults.len() > FAULTS_MAX { div { "and " (violation.faults.len() - FAULTS_MAX) " more" } } }
     }
 }
 

@@ -1,4 +1,10 @@
 //! `whitewater explain`: says what happened in a run, and why.
+//!
+//! The replays of a simulation share one budget, and answer the large questions first:
+//!
+//! 1. `timeline`: what happened to the failing request or value. That takes one replay.
+//! 2. `faults`: which faults the violation needs, and on which node.
+//! 3. `losses` or `pauses`: which lost changes or which pauses of threads it needs.
 
 mod faults;
 mod host;
@@ -9,8 +15,9 @@ mod pauses;
 mod timeline;
 
 use crate::{Failure, cli::ExplainOptions, commands::carry_out::render, exit::Exit};
+use faults::FewerFaults;
 use original::Original;
-use reports::{Explanation, Inquiry, Question, text::from_here, wrap::beside};
+use reports::{Explanation, Inquiry, OpenQuestions, Question, text::from_here, wrap::beside};
 use std::{panic::resume_unwind, path::PathBuf, thread, time::Duration};
 use whitewater_model::{
     parallel::threads,
@@ -18,14 +25,15 @@ use whitewater_model::{
     verdict::Evidence,
 };
 
+/// If lost changes are left to examine, the faults first get only one part in so many of the budget.
+const SHARE_OF_FAULTS: u32 = 3;
+
 struct Explainer<'a> {
     run: RunDir,
     name: String,
     question: Question,
     budget: Option<Duration>,
     options: &'a ExplainOptions,
-    /// `None` until a replay is needed.
-    original: Option<Original>,
 }
 
 pub fn run(options: &ExplainOptions) -> Result<Exit, Failure> {
@@ -49,8 +57,7 @@ pub fn run(options: &ExplainOptions) -> Result<Exit, Failure> {
         None => (run, options.run.clone()),
     };
     let name = from_here(&path).display().to_string();
-    let mut explainer =
-        Explainer { run, name, question, budget: options.budget.map(|budget| budget.0), options, original: None };
+    let explainer = Explainer { run, name, question, budget: options.budget.map(|budget| budget.0), options };
     if !options.follow.is_empty() || options.capture.is_some() {
         return explainer.show_payloads().map(|()| Exit::Valid);
     }
@@ -58,12 +65,19 @@ pub fn run(options: &ExplainOptions) -> Result<Exit, Failure> {
     if explainer.budget.is_some_and(|budget| !budget.is_zero()) && !explainer.run.simulation().exists() {
         eprintln!("warning: --budget has no effect here: only a deterministic run is replayed");
     }
-    if explainer.budget != Some(Duration::ZERO) {
-        match explainer.investigate(&mut explanation) {
+    let inquiry = Inquiry::of_failure(&explainer.run, &explainer.question);
+    let needs_replays = inquiry.is_some() || !explainer.open_questions(&explanation).is_empty();
+    if needs_replays && explainer.budget != Some(Duration::ZERO) {
+        match explainer.investigate(inquiry, &explanation) {
             Ok(()) => {}
             Err(failure) if failure.exit == Exit::Interrupted => return Ok(Exit::Interrupted),
             Err(failure) => warn("no cause was proved", &failure),
         }
+        let investigated = explainer.read()?;
+        if investigated.text() != explanation.text() || investigated.details() != explanation.details() {
+            render(&explainer.run);
+        }
+        explanation = investigated;
     }
     options.format.print(&explanation, || {
         if options.verbose { explanation.text() + &explanation.details() } else { explanation.text() }
@@ -80,6 +94,24 @@ fn control_of(run: &RunDir, question: &Question) -> Option<PathBuf> {
     Some(Evidence::read(run, &results).deciding_control(run)?.folder.clone())
 }
 
+/// The timeline needs one CPU, so the others begin with the faults.
+fn record_timeline(original: &Original, inquiry: Inquiry, faults: Option<&mut FewerFaults>) -> Result<(), Failure> {
+    let (followed, reduced) = thread::scope(|scope| {
+        let following = scope.spawn(|| timeline::follow_writes(original, inquiry));
+        let reduced = match faults {
+            Some(faults) if threads() > 1 => faults.run_round(threads() - 1),
+            _ => Ok(()),
+        };
+        (following.join().unwrap_or_else(|panic| resume_unwind(panic)), reduced)
+    });
+    match followed {
+        Ok(()) => {}
+        Err(failure) if failure.exit == Exit::Interrupted => return Err(failure),
+        Err(failure) => warn("no messages are shown", &failure),
+    }
+    reduced
+}
+
 fn warn(effect: &str, failure: &Failure) {
     eprint!("{}", beside("warning: ", &format!("{effect}: {}", failure.text)));
 }
@@ -90,60 +122,41 @@ impl Explainer<'_> {
         Explanation::read(run, question, name).map_err(|error| Failure::bad_input(format!("{name}: {error}")))
     }
 
-    fn original(&mut self) -> Result<&Original, Failure> {
-        let original = self.original.take().map_or_else(|| Original::open(&self.run, self.options), Ok)?;
-        Ok(self.original.insert(original))
+    /// A result that was cut short is taken up again only if the user gives a budget.
+    fn open_questions(&self, explanation: &Explanation) -> OpenQuestions {
+        match self.question {
+            Question::Run => explanation.open_questions(self.budget.is_some()),
+            Question::Key(_) | Question::At(_) => OpenQuestions::default(),
+        }
     }
 
-    /// Makes the replays whose results the run's folder lacks. Each kind may make the later ones needless.
-    fn investigate(&mut self, explanation: &mut Explanation) -> Result<(), Failure> {
-        let has_more_time = self.budget.is_some();
-        let seeks_cause = matches!(self.question, Question::Run);
-        if let Some(inquiry) = Inquiry::of_failure(&self.run, &self.question) {
-            let are_faults_next = seeks_cause
-                && explanation.awaits_replays(has_more_time).is_none()
-                && !explanation.awaits_fewer_pauses(has_more_time);
-            // The search for fewer faults does not need the timeline, so it can use another processor meanwhile.
-            let subject = explanation.awaits_fewer_faults(has_more_time).filter(|_| are_faults_next && threads() > 1);
-            let original = self.original()?;
-            let (followed, reduced) = thread::scope(|scope| {
-                let reducing = subject.map(|subject| scope.spawn(|| faults::find_needed(original, subject)));
-                let followed = timeline::follow_writes(original, inquiry);
-                (followed, reducing.map(|thread| thread.join().unwrap_or_else(|panic| resume_unwind(panic))))
-            });
-            match followed {
-                Ok(()) => {}
-                Err(failure) if failure.exit == Exit::Interrupted => return Err(failure),
-                Err(failure) => warn("no messages are shown", &failure),
-            }
-            *explanation = self.refresh()?;
-            if let Some(reduced) = reduced {
-                return reduced;
-            }
+    /// Makes the replays whose results the run's folder lacks, and saves these there.
+    fn investigate(&self, inquiry: Option<Inquiry>, explanation: &Explanation) -> Result<(), Failure> {
+        let original = &Original::open(&self.run, self.options)?;
+        let mut faults = self.open_questions(explanation).faults.map(|known| FewerFaults::new(original, known));
+        if let Some(inquiry) = inquiry {
+            record_timeline(original, inquiry, faults.as_mut())?;
         }
-        if !seeks_cause {
-            return Ok(());
+        let budget = original.host.budget;
+        let mut open = self.open_questions(&self.read()?);
+        if let Some(faults) = &mut faults {
+            faults.prefer(&open.direct_faults);
+            faults.reduce_until(if open.losses.is_some() { budget / SHARE_OF_FAULTS } else { budget })?;
+            open = self.open_questions(&self.read()?);
         }
-        if let Some(subject) = explanation.awaits_replays(has_more_time) {
-            losses::find_cause(self.original()?, subject)?;
-            *explanation = self.refresh()?;
-        } else if explanation.awaits_fewer_pauses(has_more_time) {
-            pauses::find_pauses(self.original()?)?;
-            *explanation = self.refresh()?;
+        if let Some(subject) = &open.losses {
+            losses::find_cause(original, subject)?;
+        } else if open.pauses {
+            pauses::find_pauses(original)?;
         }
-        if let Some(subject) = explanation.awaits_fewer_faults(has_more_time) {
-            faults::find_needed(self.original()?, subject)?;
-            *explanation = self.refresh()?;
+        if let Some(faults) = &mut faults {
+            faults.prefer(&self.open_questions(&self.read()?).direct_faults);
+            faults.reduce_until(budget)?;
         }
         Ok(())
     }
 
-    fn refresh(&self) -> Result<Explanation, Failure> {
-        render(&self.run);
-        self.read()
-    }
-
-    fn show_payloads(&mut self) -> Result<(), Failure> {
+    fn show_payloads(&self) -> Result<(), Failure> {
         let options = self.options;
         if !self.run.simulation().exists() {
             return Err(Failure::bad_input("--follow and --capture need a run of `test --deterministic`"));
@@ -152,9 +165,11 @@ impl Explainer<'_> {
             return Err(Failure::bad_input("--follow and --capture need a replay, so --budget cannot be 0"));
         }
         let inquiry = Inquiry::of_strings(&self.run, &options.follow).map_err(Failure::bad_input)?;
-        let original = self.original()?;
+        let original = &Original::open(&self.run, options)?;
         let replay = timeline::record_unchanged(original, options.capture.is_some())?;
-        options.capture.iter().try_for_each(|path| timeline::capture(original, &replay, path))?;
+        if let Some(path) = &options.capture {
+            timeline::capture(original, &replay, path)?;
+        }
         if options.follow.is_empty() {
             return Ok(());
         }

@@ -15,7 +15,7 @@ pub struct Occurrence<'a> {
 impl<'a> Occurrence<'a> {
     pub fn of(accusation: &'a Accusation, results: &'a Results, evidence: &Evidence) -> Occurrence<'a> {
         let mut listed = results.checkers.get(&accusation.checker).into_iter().flat_map(|result| &result.violations);
-        let violation = listed.find(|it| evidence.find(&accusation.checker, it) == Some(accusation));
+        let violation = listed.find(|violation| evidence.find(&accusation.checker, violation) == Some(accusation));
         Occurrence { accusation, violation }
     }
 

@@ -19,7 +19,7 @@ use whitewater_engine::{
 };
 use whitewater_model::{
     checker::Results,
-    store::{RunDir, read_json},
+    store::RunDir,
     test::{RunSpec, SystemFile, Test},
 };
 use whitewater_plan::recorded::Recorded;
@@ -49,7 +49,7 @@ impl Original {
         let record = Record::read(run).map_err(Failure::bad_input)?;
         let mut recorded = Recorded::read(run.path(), None).map_err(Failure::bad_input)?;
         if budget.is_none() {
-            check_origin(run, &recorded)?;
+            check_origin(&record, &recorded)?;
         }
         let results = recorded.results().map_err(Failure::bad_input)?.clone();
         if let Some(project) = recorded.use_project(None).map_err(Failure::bad_input)? {
@@ -89,6 +89,9 @@ impl Original {
 
     /// Returns a replay that has results, or `None` if the budget ends first.
     pub fn replay(&self, proposal: Proposal, variation: &Variation) -> Result<Option<Replay>, Failure> {
+        if self.host.time_left().is_zero() {
+            return Ok(None);
+        }
         let replay = self.driver()?.run(proposal, variation);
         check_interruption()?;
         if let Some(replay) = &replay {
@@ -105,17 +108,16 @@ impl Original {
 }
 
 pub fn check_interruption() -> Result<(), Failure> {
-    match is_interrupted() {
-        true => Err(Failure { exit: Exit::Interrupted, text: "the replays were interrupted".to_owned() }),
-        false => Ok(()),
+    if is_interrupted() {
+        return Err(Failure { exit: Exit::Interrupted, text: "the replays were interrupted".to_owned() });
     }
+    Ok(())
 }
 
 /// A replay starts the programs that the files of the run name, so a stranger's run needs the user's consent.
-fn check_origin(run: &RunDir, recorded: &Recorded) -> Result<(), Failure> {
-    let made_on = read_json::<RunSpec>(&run.test()).map_err(Failure::bad_input)?.base.host;
+fn check_origin(record: &Record, recorded: &Recorded) -> Result<(), Failure> {
     let is_at_hand = |file: &SystemFile| whitewater_plan::system_source::has_text(&file.path, &file.text);
-    if made_on != recorded.test.host || !recorded.test.system_file.iter().all(is_at_hand) {
+    if !record.is_of_this_machine() || !recorded.test.system_file.iter().all(is_at_hand) {
         return Err(Failure::bad_input(
             "the run is from another machine, or its system file has changed; with --budget, replays start its programs here",
         ));

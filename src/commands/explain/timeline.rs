@@ -52,8 +52,8 @@ fn record(original: &Original, request: Request) -> Result<Replay, Failure> {
 }
 
 fn inexact(original: &Original, replay: &Replay) -> Failure {
-    let compared =
-        Record::read(&replay.run()).and_then(|it| it.repeats(&original.record, Some(original.results.epoch)).map(drop));
+    let compared = Record::read(&replay.run())
+        .and_then(|record| record.repeats(&original.record, Some(original.results.epoch)).map(drop));
     let reason = compared.err().unwrap_or_else(|| "its history differs".to_owned());
     Failure::trouble(format!("a replay does not repeat the run: {reason}"))
 }

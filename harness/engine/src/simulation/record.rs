@@ -68,6 +68,11 @@ pub(super) enum PackStep {
 }
 
 impl Record {
+    /// Returns whether this machine has the kernel and the model of processor with which the simulation ran.
+    pub fn is_of_this_machine(&self) -> bool {
+        self.machine == machine()
+    }
+
     /// # Errors
     /// If the test needs packed files, and their list cannot be read.
     pub(super) fn new(test: &RunSpec, faults: &[PlannedFault]) -> Result<Record, String> {

@@ -6,19 +6,22 @@ use crate::disk::{LostChange, Unsynced};
 struct MadeUp<F> {
     shows: F,
     replays_left: usize,
+    width: usize,
 }
 
 impl<F: Fn(&Keeping) -> Replayed> Replayer for MadeUp<F> {
     type Error = ();
 
-    fn replay(&mut self, keeping: &Keeping) -> Result<Option<Replayed>, ()> {
-        let Some(left) = self.replays_left.checked_sub(1) else { return Ok(None) };
-        self.replays_left = left;
-        Ok(Some((self.shows)(keeping)))
+    fn replay(&mut self, keepings: &[Keeping]) -> Result<Vec<Option<Replayed>>, ()> {
+        let replay = |keeping| {
+            self.replays_left = self.replays_left.checked_sub(1)?;
+            Some((self.shows)(keeping))
+        };
+        Ok(keepings.iter().map(replay).collect())
     }
 
-    fn has_time_for(&self, replays: usize) -> bool {
-        replays <= self.replays_left
+    fn width(&self) -> usize {
+        self.width
     }
 }
 
@@ -35,8 +38,12 @@ fn conclusion(replays_left: usize, shows: impl Fn(&Keeping) -> bool) -> Conclusi
     investigated(replays_left, |keeping| if shows(keeping) { Replayed::Shown(None) } else { Replayed::Gone })
 }
 
-/// Investigates losses at the times 0 to 4.
 fn investigated(replays_left: usize, shows: impl Fn(&Keeping) -> Replayed) -> Conclusion {
+    with_cpus(2, &[], replays_left, shows)
+}
+
+/// Investigates losses at the times 0 to 4.
+fn with_cpus(width: usize, named: &[u64], replays_left: usize, shows: impl Fn(&Keeping) -> Replayed) -> Conclusion {
     let changes = Vec::from_iter((0..30).map(|number| LostChange {
         id: change(number),
         path: String::new(),
@@ -45,9 +52,13 @@ fn investigated(replays_left: usize, shows: impl Fn(&Keeping) -> Replayed) -> Co
     let loss =
         |time| DataLoss { time, unsynced: Unsynced::default(), changes: changes.clone(), operations: BTreeMap::new() };
     let losses = Vec::from_iter((0..5).map(loss));
-    let losses = Vec::from_iter(losses.iter().map(|loss| NodeLoss { node: "n1", loss }));
+    let losses = Vec::from_iter(losses.iter().map(|loss| NodeLoss {
+        node: "n1",
+        loss,
+        named_files: named.iter().copied().collect(),
+    }));
     let subject = Accusation::not_recovered(String::new());
-    investigate(&subject, &losses, &mut MadeUp { shows, replays_left }).expect("no error").conclusion
+    investigate(&subject, &losses, &mut MadeUp { shows, replays_left, width }).expect("no error").conclusion
 }
 
 fn suspect(replays_left: usize, shows: impl Fn(&Keeping) -> bool) -> Suspect {
@@ -59,12 +70,24 @@ fn suspect(replays_left: usize, shows: impl Fn(&Keeping) -> bool) -> Suspect {
 
 #[test]
 fn each_single_change_is_found_in_its_loss() {
-    for number in 0..30 {
-        let time = number % 5;
-        let found = suspect(20, |keeping| loses(keeping, time, number));
-        assert!(found.is_proved() && found.is_smallest, "{found:?}");
-        assert_eq!((found.time, found.changes), (time, [change(number)].into()));
+    for (width, named) in [(1, &[][..]), (2, &[]), (2, &[0]), (3, &[1, 2]), (16, &[])] {
+        for number in 0..30 {
+            let time = number % 5;
+            let shows = |keeping: &_| if loses(keeping, time, number) { Replayed::Shown(None) } else { Replayed::Gone };
+            let conclusion = with_cpus(width, named, 25, shows);
+            let Conclusion::Suspect(found) = conclusion else { panic!("{conclusion:?}") };
+            assert!(found.is_proved() && found.is_smallest, "{found:?}");
+            assert_eq!((found.time, found.changes), (time, [change(number)].into()));
+        }
     }
+}
+
+#[test]
+fn a_file_that_the_node_has_named_is_in_the_first_answer() {
+    let shows = |keeping: &_| if loses(keeping, 0, 10) { Replayed::Shown(None) } else { Replayed::Gone };
+    let conclusion = with_cpus(2, &[1], 2, shows);
+    let Conclusion::Suspect(found) = conclusion else { panic!("{conclusion:?}") };
+    assert!(found.shown == 1 && found.changes.iter().all(|change| change.file == 1), "{found:?}");
 }
 
 #[test]
@@ -87,10 +110,19 @@ fn a_violation_that_depends_on_timing_proves_nothing() {
 }
 
 #[test]
-fn with_little_time_a_larger_set_is_proved() {
-    let found = suspect(10, |keeping| loses(keeping, 3, 9));
-    assert!(found.is_proved() && !found.is_smallest && found.changes.contains(&change(9)), "{found:?}");
+fn with_little_time_the_result_has_only_what_replays_have_shown() {
     assert_eq!(conclusion(0, |_| true), Conclusion::OutOfTime);
+    let mut sizes = Vec::new();
+    for replays in 1..20 {
+        let found = suspect(replays, |keeping| loses(keeping, 3, 10));
+        assert!(found.time <= 3, "{found:?}");
+        if found.shown > 0 {
+            assert!(found.time == 3 && found.changes.contains(&change(10)), "{found:?}");
+        }
+        sizes.push(found.changes.len());
+    }
+    sizes.dedup();
+    assert!(sizes.len() > 2 && sizes.is_sorted_by(|more, fewer| more > fewer) && sizes.ends_with(&[1]), "{sizes:?}");
 }
 
 #[test]

@@ -48,7 +48,7 @@ pub use crate::symptom::{RECOVERY, Symptom};
 pub use cause::in_named_calls;
 pub use cut::by_call_numbers;
 pub use features::NeededFeatures;
-pub use needed::NeededFaults;
+pub use needed::{FaultSearch, FaultTrial, NeededFaults, Recurrence};
 pub use pause_trials::Controls;
 pub use run::Shrinking;
 pub use scenario::Scenario;

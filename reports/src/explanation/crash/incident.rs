@@ -4,7 +4,7 @@ use super::NodeRecords;
 use crate::{
     explanation::{
         ExplainedViolation,
-        effect::{FaultEffect, hits},
+        effect::{FaultEffect, hits, is_of_disk},
     },
     text::{at, clip, plural},
 };
@@ -15,7 +15,7 @@ use std::{
     ops::Range,
     path::Path,
 };
-use whitewater_engine::nemesis::{FaultKind, Need};
+use whitewater_explain::cause::Suspect;
 use whitewater_model::{
     disk::{CallResult, Unsynced},
     history::{Effect, Fault},
@@ -51,7 +51,7 @@ pub struct Incident {
 impl Incident {
     /// Returns a text such as `n1 went down at 2.020 s (power whole: n1), and started at 2.200 s. Not synced: 6 bytes of a.`
     pub fn describe(&self, node: &str) -> String {
-        let unsynced = match self.unsynced.as_ref().filter(|_| self.is_restart) {
+        let unsynced = match &self.unsynced {
             None => String::new(),
             Some(unsynced) if self.lost_changes == 0 && *unsynced != Unsynced::default() => {
                 format!(" Not synced, but not lost: {unsynced}.")
@@ -81,31 +81,34 @@ impl Incident {
 }
 
 impl NodeRecords<'_> {
-    /// Returns the incidents before a violation, in their order.
-    pub(super) fn incidents(&self, violation: &ExplainedViolation) -> Vec<Incident> {
+    /// Returns the incidents before a violation, in their order. Those of needless faults are left out, unless replays
+    /// have found a suspect among their lost changes.
+    pub(super) fn incidents(&self, violation: &ExplainedViolation, suspect: Option<&Suspect>) -> Vec<Incident> {
         let limit = violation.time.unwrap_or(u64::MAX);
-        let has_ended = violation.node.as_ref().is_some_and(|node| node.has_ended && node.name == self.node);
+        let has_ended = violation.crashed_node() == Some(self.node);
         let starts = OutputStart::read(&self.run.dir.node_states(self.node));
         let mut incidents = Vec::new();
         let mut running_since = 0;
         for &(end, start) in &self.records.life(self.node).down {
             let is_back = start < u64::MAX && start <= limit;
             // Each node is stopped after the run, and the end that is the violation is no incident before it.
-            if is_back || end <= limit && !has_ended && self.records.killer(self.node, end).is_some() {
+            let is_killed = end <= limit && !has_ended && self.records.killer(self.node, end).is_some();
+            if is_back || is_killed {
                 incidents.push(self.restart(running_since, end..start, &starts));
             }
             running_since = start;
         }
-        let is_of_disk = |fault: &&Fault| {
-            let needs_disk = |kind: &FaultKind| matches!(kind.needs, Need::Disk | Need::ServedDisk);
-            let is_told = incidents.iter().flat_map(|it| &it.fault).any(|told| told.id == fault.id);
-            hits(fault, self.node)
-                && FaultKind::of(fault).is_some_and(needs_disk)
-                && (!is_told && fault.evidence.effect == Effect::Installed || !self.failures(fault).is_empty())
-        };
-        let faults = self.records.in_force((0, limit)).filter(is_of_disk);
-        let of_disk = Vec::from_iter(faults.map(|fault| self.disk_fault(fault)));
-        incidents.extend(of_disk);
+        for fault in self.records.in_force((0, limit)).filter(|fault| hits(fault, self.node) && is_of_disk(fault)) {
+            let is_restart = incidents.iter().flat_map(|incident| &incident.fault).any(|known| known.id == fault.id);
+            let has_effect = fault.evidence.effect == Effect::Installed;
+            if (has_effect && !is_restart) || !self.failures(fault).is_empty() {
+                incidents.push(self.disk_fault(fault));
+            }
+        }
+        incidents.retain(|incident| {
+            suspect.is_some_and(|suspect| incident.loss_time == Some(suspect.time))
+                || incident.fault.as_ref().is_none_or(|fault| !violation.needless.contains(&fault.id))
+        });
         incidents.sort_by_key(|incident| incident.time);
         incidents
     }
@@ -128,8 +131,10 @@ impl NodeRecords<'_> {
             let output = |position: usize| {
                 Some(offset(starts.get(position)?)..starts.get(position + 1).map_or(u64::MAX, offset))
             };
-            incident.last_lines.extend(next.checked_sub(1).and_then(output).into_iter().flat_map(|it| last(path, it)));
-            incident.first_lines.extend(output(next).into_iter().flat_map(|it| first(path, it)));
+            incident
+                .last_lines
+                .extend(next.checked_sub(1).and_then(output).into_iter().flat_map(|range| last(path, range)));
+            incident.first_lines.extend(output(next).into_iter().flat_map(|range| first(path, range)));
         };
         add_lines(&self.run.dir.node_stdout(self.node), |start| start.stdout);
         add_lines(&self.run.dir.node_stderr(self.node), |start| start.stderr);

@@ -4,6 +4,7 @@ use super::{Incident, NodeRecords, source::Caller};
 use crate::{
     explanation::{
         PathStep,
+        answer::Answer,
         story::{Fact, Who},
     },
     text::{clip, count, plural},
@@ -12,7 +13,7 @@ use serde::Serialize;
 use std::{collections::BTreeSet, io};
 use whitewater_explain::cause::Suspect;
 use whitewater_model::{
-    checker::{Violation, Witness, WitnessEvent, WitnessOperation},
+    checker::{Violation, Witness, WitnessEvent},
     disk::{CallResult, DataLoss, Extent, FileOperation, RecordedCall},
     history::{Operation, Outcome},
     store::read_json,
@@ -41,6 +42,14 @@ pub struct Step {
     pub operation: Option<FileOperation>,
     /// Whether the reader should look at this step first.
     pub is_central: bool,
+    /// Whether it comes just before the central step, or just after it.
+    #[serde(skip)]
+    pub is_next_to_central: bool,
+    /// Whether replays have left it among a few lost changes that matter, and whether it is in the file of one.
+    #[serde(skip)]
+    pub is_suspect: bool,
+    #[serde(skip)]
+    pub is_in_suspect_file: bool,
     /// The function, file and line of each frame, the program's own ones first.
     pub frames: Vec<Caller>,
 }
@@ -99,7 +108,18 @@ impl Step {
     }
 
     fn new(time: u64, kind: StepKind, text: String) -> Step {
-        Step { time, kind, text, mark: None, operation: None, is_central: false, frames: Vec::new() }
+        Step {
+            time,
+            kind,
+            text,
+            mark: None,
+            operation: None,
+            is_central: false,
+            is_next_to_central: false,
+            is_suspect: false,
+            is_in_suspect_file: false,
+            frames: Vec::new(),
+        }
     }
 }
 
@@ -142,25 +162,19 @@ impl NodeRecords<'_> {
     pub(super) fn promises(&self, violation: &Violation) -> Vec<Step> {
         match &violation.witness {
             Witness::Operations { operations, .. } => {
-                let is_update = |it: &&WitnessOperation| {
-                    self.records.operation(it).is_some_and(|known| known.outcome == Outcome::Ok && !known.only_reads())
-                };
-                // A node that was down has had no part in an acknowledgement.
-                let was_up = |it: &&WitnessOperation| {
-                    it.end.is_some_and(|end| !self.records.life(self.node).is_absent((it.start, end)))
-                };
-                let from = |it: &WitnessOperation| {
-                    let other = self
-                        .records
-                        .operation(it)
-                        .and_then(|it| self.records.node_of(it))
-                        .filter(|it| *it != self.node);
-                    other.map(|node| format!(" from {node}")).unwrap_or_default()
-                };
-                let updates = operations.iter().filter(is_update).filter(was_up);
-                updates
-                    .filter_map(|it| Some(promise(it.end?, &format!("a client got ok for {}{}", it.text, from(it)))))
-                    .collect()
+                let mut promises = Vec::new();
+                for answer in operations.iter().filter_map(|operation| Answer::of(self.records, operation)) {
+                    // A node that was down has had no part in an acknowledgement.
+                    if !answer.is_update || self.records.life(self.node).is_absent(answer.period()) {
+                        continue;
+                    }
+                    let from = match answer.node {
+                        Some(other) if other != self.node => format!(" from {other}"),
+                        _ => String::new(),
+                    };
+                    promises.push(promise(answer.end, &format!("a client got ok for {}{from}", answer.text)));
+                }
+                promises
             }
             Witness::Nodes { events } => {
                 let sent = events.iter().filter(|event| event.node == self.node && event.message().is_some());
@@ -172,55 +186,49 @@ impl NodeRecords<'_> {
 
     /// Returns no steps if no file operation is recorded.
     pub(super) fn steps(&self, incident: &Incident, suspect: Option<&Suspect>, mut promises: Vec<Step>) -> Vec<Step> {
-        let all = &self.files.operations;
         let loss = self.files.losses.iter().find(|loss| Some(loss.time) == incident.loss_time);
-        let causes = suspect.map(|suspect| self.operations_of(suspect)).unwrap_or_default();
-        let is_cause = |it: &FileOperation| causes.contains(&it.number);
+        let suspects = suspect.map(|suspect| self.operations_of(suspect)).unwrap_or_default();
         let end = if incident.is_restart { incident.time } else { incident.until.unwrap_or(u64::MAX) };
+        // The writes through a memory map reach the disk only after the end of their process.
+        let is_before = |operation: &FileOperation| {
+            self.time(operation.time) <= end || loss.is_some_and(|loss| operation.time <= loss.time)
+        };
+        let earlier = &self.files.operations[..self.files.operations.partition_point(is_before)];
+        let Some((central, mut chosen)) = self.choose(earlier, incident, &suspects) else { return Vec::new() };
+
         promises.retain(|promise| promise.time <= end);
         promises.sort_by_key(|promise| promise.time);
         promises.drain(..promises.len().saturating_sub(PROMISES_MAX));
-
-        // The writes through a memory map reach the disk only after the end of their process.
-        let count =
-            all.partition_point(|it| self.time(it.time) <= end || loss.is_some_and(|loss| it.time <= loss.time));
-        let mut central = match incident.is_restart {
-            true => Vec::from_iter((0..count).filter(|position| is_cause(&all[*position]))),
-            false => self.failures_in(incident.time, incident.until),
-        };
-        central.truncate(CENTRAL_MAX);
-        let mut chosen = BTreeSet::from_iter(central.iter().flat_map(|position| around(all, *position)));
-        if incident.is_restart {
-            chosen.extend(count.saturating_sub(if central.is_empty() { LAST_ALONE } else { LAST })..count);
-            chosen.retain(|position| *position < count);
-            if central.is_empty() {
-                // A sync that did not end has changed nothing.
-                let is_done = |position: &usize| all[*position].result == CallResult::Done;
-                central.extend(chosen.iter().copied().rfind(is_done).or(chosen.last().copied()));
-            }
-        }
-        let Some(first_central) = central.first().map(|position| &all[*position]) else { return Vec::new() };
         if promises.is_empty() && incident.is_restart {
-            let lost = is_cause(first_central).then_some(self.time(first_central.time));
-            promises.extend(self.last_message(end).or_else(|| self.command_around(lost?, end)));
+            promises.extend(self.last_message(end));
+        }
+        if promises.is_empty() && suspects.contains(&earlier[central].number) {
+            promises.extend(self.command_around(self.time(earlier[central].time), end));
         }
         // The operations before and after a promise show whether it came before its sync.
         for promise in &promises {
-            let next = all[..count].partition_point(|it| self.time(it.time) <= promise.time);
-            if next == count || next > 0 && all[next - 1].number + 1 == all[next].number {
-                chosen.extend(next.saturating_sub(1)..count.min(next + 1));
+            let next = earlier.partition_point(|operation| self.time(operation.time) <= promise.time);
+            if next == earlier.len() || (next > 0 && earlier[next - 1].number + 1 == earlier[next].number) {
+                chosen.extend(next.saturating_sub(1)..earlier.len().min(next + 1));
             }
         }
 
+        let is_proved = suspect.is_some_and(Suspect::is_proved);
+        let are_few = is_proved || suspect.is_some_and(|suspect| suspect.changes.len() <= CENTRAL_MAX);
+        let is_suspect = |operation: &&FileOperation| suspects.contains(&operation.number);
+        let files = BTreeSet::from_iter(earlier.iter().filter(is_suspect).map(|operation| operation.file));
         let mut steps = Vec::new();
         let mut previous: Option<&FileOperation> = None;
         for position in chosen {
-            let operation = &all[position];
+            let operation = &earlier[position];
             steps.extend(previous.and_then(|previous| self.gap(previous, operation, loss)));
             steps.push(Step {
-                mark: if is_cause(operation) { Some(Mark::Cause) } else { mark(operation, loss) },
+                mark: if is_proved && is_suspect(&operation) { Some(Mark::Cause) } else { mark(operation, loss) },
                 operation: Some(operation.clone()),
-                is_central: position == central[0],
+                is_central: position == central,
+                is_next_to_central: position.abs_diff(central) == 1,
+                is_suspect: are_few && is_suspect(&operation),
+                is_in_suspect_file: are_few && files.contains(&operation.file),
                 ..Step::new(self.time(operation.time), StepKind::Operation, describe(operation))
             });
             previous = Some(operation);
@@ -234,6 +242,31 @@ impl NodeRecords<'_> {
         steps
     }
 
+    /// Returns the position of the central operation, and those of all that are shown. It is the first suspect or failed
+    /// one, or else the last one before a restart.
+    fn choose(
+        &self,
+        earlier: &[FileOperation],
+        incident: &Incident,
+        suspects: &BTreeSet<u64>,
+    ) -> Option<(usize, BTreeSet<usize>)> {
+        let count = earlier.len();
+        let mut marked = if incident.is_restart {
+            Vec::from_iter((0..count).filter(|position| suspects.contains(&earlier[*position].number)))
+        } else {
+            self.failures_in(incident.time, incident.until)
+        };
+        marked.truncate(CENTRAL_MAX);
+        let mut chosen = BTreeSet::from_iter(marked.iter().flat_map(|position| around(earlier, *position)));
+        if incident.is_restart {
+            chosen.extend(count.saturating_sub(if marked.is_empty() { LAST_ALONE } else { LAST })..count);
+        }
+        // A sync that did not end has changed nothing.
+        let last_done = chosen.iter().rfind(|position| earlier[**position].result == CallResult::Done);
+        let central = *marked.first().or(last_done).or(chosen.last())?;
+        Some((central, chosen))
+    }
+
     /// Returns the last vote or acknowledgement of Raft that this node sent before it went down at a time.
     fn last_message(&self, down: u64) -> Option<Step> {
         let start = self.records.life(self.node).restarts((0, down)).pop().unwrap_or(0);
@@ -243,19 +276,22 @@ impl NodeRecords<'_> {
 
     /// Returns the end of a command that ran on this node at a time, and succeeded before `limit`.
     fn command_around(&self, time: u64, limit: u64) -> Option<Step> {
-        let is_it = |it: &&Operation| {
-            CommandKind::of(&it.f).is_some()
-                && it.outcome == Outcome::Ok
-                && it.node.as_deref() == Some(self.node)
-                && it.call_time <= time
-                && (time..=limit).contains(&it.last_time())
+        let is_around = |command: &&Operation| {
+            CommandKind::of(&command.f).is_some()
+                && command.outcome == Outcome::Ok
+                && command.node.as_deref() == Some(self.node)
+                && command.call_time <= time
+                && (time..=limit).contains(&command.last_time())
         };
-        let command = self.run.operations.iter().rfind(is_it)?;
+        let command = self.run.operations.iter().rfind(is_around)?;
         Some(promise(command.last_time(), &format!("{} succeeded", command.f)))
     }
 
     fn gap(&self, before: &FileOperation, after: &FileOperation, loss: Option<&DataLoss>) -> Option<Step> {
-        let numbers = Some(before.number + 1..after.number).filter(|numbers| !numbers.is_empty())?;
+        let numbers = before.number + 1..after.number;
+        if numbers.is_empty() {
+            return None;
+        }
         let mut text = plural(numbers.end - numbers.start, "other operation", "other operations");
         let lost = loss.map_or(0, |loss| loss.operations.range(numbers).count());
         if lost > 0 {

@@ -1,12 +1,9 @@
-//! Finds the IDs in the words of a failure, such as `job-17`, or the 7 of `order 7 was charged 2 times`.
+//! The words of a failure that may be IDs, such as `job-17`, or the 7 of `order 7 was charged 2 times`.
 
-use super::blame::blamed;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use whitewater_explain::timeline::CUT;
-use whitewater_model::{checker::Violation, verdict::Accusation};
 
-pub(super) const CLUES_MAX: usize = 4;
 const LETTERS_MAX: usize = 80;
 /// A number with fewer digits may be in any message by chance.
 const UNIQUE_DIGITS: usize = 6;
@@ -22,34 +19,26 @@ pub struct Clue {
 }
 
 impl Clue {
-    pub(super) fn of_value(value: u64) -> Clue {
-        Clue { text: value.to_string(), label: None }
-    }
-
-    /// Returns the clues of a failure, the best one first.
-    pub fn of_failure(accusation: &Accusation, violation: &Violation) -> Vec<Clue> {
-        blamed(accusation, violation).into_iter().map(|(clue, _)| clue).collect()
-    }
-
-    pub(super) fn all_in(said: &str) -> Vec<Clue> {
+    /// Returns the clues of a line in their order, but those that may be names last.
+    pub(super) fn all_in(line: &str) -> Vec<Clue> {
         let mut clues = Vec::new();
-        for line in said.lines() {
-            let words = line.split(|letter: char| letter.is_whitespace() || "=,;()[]{}".contains(letter));
-            let mut before = "";
-            for raw in words.filter(|raw| !raw.is_empty()) {
-                // Python prints bytes as b'…'.
-                let word = raw.strip_prefix("b'").unwrap_or(raw).trim_matches(|letter: char| !letter.is_alphanumeric());
-                let clue = Clue::of_word(
-                    word,
-                    before,
-                    raw.starts_with(['\'', '"', '`']) && raw.trim_end_matches([':', '.']).ends_with(['\'', '"', '`']),
-                );
-                clues.extend(clue.filter(|clue| !clues.contains(clue)));
-                before = word;
+        let mut before = "";
+        for raw in line.split(|letter: char| letter.is_whitespace() || "=,;()[]{}/".contains(letter)) {
+            if raw.is_empty() {
+                continue;
             }
+            // Python prints bytes as b'…'.
+            let word = raw.strip_prefix("b'").unwrap_or(raw).trim_matches(|letter: char| !letter.is_alphanumeric());
+            let quotes = ['\'', '"', '`'];
+            let is_quoted = raw.starts_with(quotes) && raw.trim_end_matches([':', '.']).ends_with(quotes);
+            if let Some(clue) = Clue::of_word(word, before, is_quoted)
+                && !clues.contains(&clue)
+            {
+                clues.push(clue);
+            }
+            before = word;
         }
         clues.sort_by_key(Clue::may_be_name);
-        clues.truncate(CLUES_MAX);
         clues
     }
 
@@ -63,22 +52,21 @@ impl Clue {
         let is_plain = word.chars().all(|letter| letter.is_alphanumeric() || "-_:".contains(letter));
         let unit = word.trim_start_matches(|letter: char| letter.is_ascii_digit());
         let is_node = word.strip_prefix('n').is_some_and(is_number);
-        let is_time =
-            word.starts_with(char::is_numeric) && word.contains(':') || ["s", "ms", "us", "ns", "x"].contains(&unit);
+        let is_clock = word.starts_with(char::is_numeric) && word.contains(':');
+        let is_duration = ["s", "ms", "us", "ns", "x"].contains(&unit);
         let is_date = word.split('-').map(str::len).eq([4, 2, 2]);
-        if !is_plain
-            || is_node
-            || is_time
-            || is_date
-            || word.starts_with("0x")
-            || !(1..=LETTERS_MAX).contains(&word.len())
-        {
+        let is_address = word.starts_with("0x")
+            || word.split_once(':').is_some_and(|(host, _)| host.starts_with('n') && is_number(&host[1..]));
+        if !is_plain || is_node || is_clock || is_duration || is_date || is_address {
+            return None;
+        }
+        if !(1..=LETTERS_MAX).contains(&word.len()) {
             return None;
         }
         let clue = Clue { text: word.to_owned(), label: None };
         if !clue.is_ambiguous() {
             let names_program = ["command", "check"].contains(&before);
-            return (is_quoted && !names_program || word.contains(char::is_numeric)).then_some(clue);
+            return (word.contains(char::is_numeric) || (is_quoted && !names_program)).then_some(clue);
         }
         let label = before.to_lowercase();
         let is_noun = label.ends_with(char::is_alphabetic) && !label.ends_with("ed") && !label.ends_with("error");
@@ -95,24 +83,45 @@ impl Clue {
         self != other && (differs_only_in(char::is_numeric) || are_hashes || are_words)
     }
 
-    pub(in crate::explanation) fn is_ambiguous(&self) -> bool {
+    /// Returns whether a message has another ID of the same kind.
+    pub(super) fn has_sibling_in(&self, text: &str) -> bool {
+        let words = text.split(|letter: char| !letter.is_alphanumeric() && !self.text.contains(letter));
+        let other = |word: &str| Clue { text: word.to_owned(), label: self.label.clone() };
+        let is_like = |other: &Clue| !other.text.is_empty() && other.is_ambiguous() == self.is_ambiguous();
+        let mut others = words.map(other).filter(is_like);
+        !self.may_be_name() && others.any(|other| other.is_sibling_of(self) && other.is_named_in(text))
+    }
+
+    pub(super) fn is_ambiguous(&self) -> bool {
         is_number(&self.text) && self.text.len() < UNIQUE_DIGITS
     }
 
-    /// Returns where it stands as a whole word, so that `job-1` is not found in `job-17`.
-    pub(super) fn position_in(&self, text: &str) -> Option<usize> {
-        let mut starts = text.match_indices(&self.text).map(|(start, _)| start);
-        starts.find(|start| {
-            !text[..*start].ends_with(char::is_alphanumeric)
-                && !text[start + self.text.len()..]
-                    .starts_with(|next: char| next.is_alphanumeric() || CUT.contains(next))
+    /// Returns each place at which it stands as a whole word, so that `job-1` is not found in `job-17`.
+    fn positions_in(&self, text: &str) -> impl Iterator<Item = usize> {
+        let continues = |next: char| next.is_alphanumeric() || CUT.contains(next);
+        text.match_indices(&self.text).map(|(start, _)| start).filter(move |start| {
+            !text[..*start].ends_with(char::is_alphanumeric) && !text[start + self.text.len()..].starts_with(continues)
         })
     }
 
-    /// Returns whether a line surely means this ID. A short number needs its label.
-    pub(in crate::explanation) fn is_named_in(&self, line: &str) -> bool {
-        if self.is_ambiguous() { Clue::all_in(line).contains(self) } else { self.position_in(line).is_some() }
+    /// Returns where a text surely means this ID. A short number needs its label, as in `order_id=7` or `/orders/7`.
+    pub(super) fn position_in(&self, text: &str) -> Option<usize> {
+        let Some(label) = self.label.as_deref().and_then(last_noun) else { return self.positions_in(text).next() };
+        self.positions_in(text)
+            .find(|start| last_noun(&text[..*start]).is_some_and(|noun| noun.eq_ignore_ascii_case(label)))
     }
+
+    pub(in crate::explanation) fn is_named_in(&self, text: &str) -> bool {
+        self.position_in(text).is_some()
+    }
+}
+
+/// Returns the last word of a text other than `id`, in the singular.
+fn last_noun(text: &str) -> Option<&str> {
+    let mut words = text.rsplit(|letter: char| !letter.is_alphanumeric()).filter(|word| !word.is_empty());
+    let last = words.next()?;
+    let noun = if last.eq_ignore_ascii_case("id") { words.next().unwrap_or(last) } else { last };
+    Some(noun.trim_end_matches('s'))
 }
 
 fn is_number(word: &str) -> bool {
@@ -121,8 +130,10 @@ fn is_number(word: &str) -> bool {
 
 impl fmt::Display for Clue {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.label.iter().try_for_each(|label| write!(f, "{label} "))?;
-        f.write_str(&self.text)
+        match &self.label {
+            Some(label) => write!(f, "{label} {}", self.text),
+            None => f.write_str(&self.text),
+        }
     }
 }
 
@@ -138,6 +149,7 @@ mod tests {
             ("on db0: order 7 was lost", "order 7, db0"),
             ("account 'alice' has 90, expected 100", "alice"),
             ("3 jobs failed at 10.0.0.1:7000 with code 5 in app.py:12", ""),
+            ("http://n1:7000/files/file-17 is gone", "file-17"),
         ] {
             assert_eq!(Vec::from_iter(Clue::all_in(said).iter().map(Clue::to_string)).join(", "), clues);
         }
@@ -146,11 +158,17 @@ mod tests {
     #[test]
     fn a_clue_is_no_part_of_a_longer_one() {
         assert_eq!(Clue::all_in("job-1")[0].position_in("job-17 rq:job-1"), Some(10));
+    }
+
+    #[test]
+    fn a_short_number_counts_only_after_its_label() {
         let order = &Clue::all_in("order 1")[0];
-        assert_eq!(
-            ["charging order=1", "order 11", "worker 1"].map(|line| order.is_named_in(line)),
-            [true, false, false]
-        );
+        for text in ["charging order=1", "GET /orders/1", r#"{"amount": 1, "order_id": 1}"#, "POST /order-1"] {
+            assert!(order.is_named_in(text), "{text}");
+        }
+        for text in ["order 11", "worker 1", "SELECT id FROM orders LIMIT 1", "order_id=2 amount=1", "1"] {
+            assert!(!order.is_named_in(text), "{text}");
+        }
     }
 
     #[test]

@@ -1,62 +1,71 @@
-//! Chooses the messages around a fault, and the last ones of a program. They show what a system was doing if its failure names
-//! nothing that could be followed.
+//! Chooses the messages of a failure that names no ID: the last ones of the program that has failed, and those for which a
+//! fault has waited.
 
 use super::{
     FaultMessages, Path, PathStep,
-    inquiry::Scene,
+    hit::{Link, faults_at},
+    scene::Scene,
     traffic::{Call, caught_by},
 };
 use crate::{
     explanation::story::{Delivery, Fact},
     fault_row::{named, short_name},
 };
-use whitewater_model::{history::Fault, verdict::Origin};
+use whitewater_model::history::Fault;
 
-/// The number of calls before a fault, after its start, and at the end of a program.
-const CALLS_MAX: usize = 3;
+/// The number of calls of its process before the message of a fault, and after it.
+const NEIGHBOURS: usize = 2;
+/// The number of the last faults at the calls of a command that count.
+const HITS_MAX: usize = 2;
 
-/// For a fault at a message, only the calls of that process count. Otherwise heartbeats are left out.
+/// Returns `None` if the fault has not waited for a message.
 pub(super) fn around(fault: &Fault, calls: &[Call], scene: &Scene) -> Option<FaultMessages> {
-    let start = fault.started?;
-    let caught = caught_by(fault, calls).map(|position| &calls[position]);
-    let process = caught.map(Call::process);
-    let concerns = |call: &&Call| match caught {
-        Some(caught) => std::ptr::eq(*call, caught) || call.process() == caught.process() && call.is_readable(),
-        None => call.is_readable() && !call.is_routine && fault.nodes.iter().any(|node| call.involves(node, scene)),
-    };
-    let (before, after) = calls.split_at(calls.partition_point(|call| call.request.time <= start));
-    let chosen =
-        before.iter().rev().filter(concerns).take(CALLS_MAX).chain(after.iter().filter(concerns).take(CALLS_MAX));
-    let mut steps = Vec::from_iter(chosen.flat_map(|call| call.steps(scene, None, false)));
-    steps.first()?;
-    steps.push(Fact::Fault { id: fault.id, name: short_name(fault), effect: None, until: fault.healed }.at(start));
-    steps.sort_by_key(|step| step.time);
-    let note = match process {
-        Some(it) => format!("Only the messages of `{}` {it} are shown.", scene.parties.program(it).escape_debug()),
-        None => "Heartbeats and unreadable messages are left out.".to_owned(),
-    };
-    let path = Path { title: named(fault), steps, notes: vec![note], ..Path::default() };
-    Some(FaultMessages { fault: fault.id, has_clue: false, process, path })
+    of_call(fault, caught_by(fault, calls)?, calls, scene)
 }
 
-/// Returns the last calls of a failed command, or those that have reached a node since its last start.
-pub(super) fn last_of(origin: &Origin, is_node: bool, calls: &[Call], scene: &Scene) -> Vec<PathStep> {
-    let node = origin.node.as_deref().filter(|_| is_node);
-    let start = node.and_then(|node| scene.records.life(node).restarts((0, scene.until)).pop()).unwrap_or(0);
-    let is_own = |call: &&Call| match node {
-        Some(node) => {
-            call.involves(node, scene)
-                && matches!(call.request.delivery(scene), Delivery::Usual | Delivery::Late { .. })
+/// Returns the call at this position, which the fault has hit, with its neighbours in the same process.
+fn of_call(fault: &Fault, position: usize, calls: &[Call], scene: &Scene) -> Option<FaultMessages> {
+    let process = calls[position].process();
+    let is_neighbour = |call: &&Call| call.process() == process && call.is_readable();
+    let before = calls[..position].iter().rev().filter(is_neighbour).take(NEIGHBOURS);
+    let after = calls[position + 1..].iter().filter(is_neighbour).take(NEIGHBOURS);
+    let chosen = before.chain([&calls[position]]).chain(after);
+    let mut steps = Vec::from_iter(chosen.flat_map(|call| call.steps(scene, None, false)));
+    let name = short_name(fault);
+    steps.push(Fact::Fault { id: fault.id, name, effect: None, until: fault.healed }.at(fault.started?));
+    steps.sort_by_key(|step| step.time);
+    let note = format!("Only the messages of `{}` {process} are shown.", scene.parties.program(process).escape_debug());
+    let path = Path { title: named(fault), steps, notes: vec![note], ..Path::default() };
+    Some(FaultMessages { fault: fault.id, process: Some(process), path })
+}
+
+/// Returns the messages around the last faults that have hit the calls of a failed command, and its last call.
+pub(super) fn of_command(command: u32, calls: &[Call], scene: &Scene) -> (Vec<FaultMessages>, Vec<PathStep>) {
+    let mut links = Vec::<Link>::new();
+    for (position, call) in calls.iter().enumerate() {
+        if scene.parties.descends_from(call.process(), command) {
+            if let Some(before) = links.last_mut() {
+                before.next = Some(call.request.time);
+            }
+            links.push(Link { position, call, is_own: true, next: None });
         }
-        None => origin.process.is_some_and(|process| scene.parties.descends_from(call.process(), process)),
-    };
-    let own = calls
-        .iter()
-        .rev()
-        .take_while(|call| call.request.time >= start)
-        .filter(|call| call.is_readable())
-        .filter(is_own);
-    // The very last one may have caused the failure, even if it is a heartbeat.
-    let telling = own.enumerate().filter(|(position, call)| *position == 0 || !call.is_routine);
-    telling.take(CALLS_MAX).flat_map(|(_, call)| call.steps(scene, None, false)).collect()
+    }
+    let mut hits = faults_at(&links, calls, scene);
+    hits.sort_by_key(|(_, link)| *link);
+    let mut exchanges = Vec::new();
+    for (id, link) in hits.into_iter().rev().take(HITS_MAX) {
+        let fault = scene.records.faults.iter().find(|fault| fault.id == id);
+        exchanges.extend(fault.and_then(|fault| of_call(fault, links[link].position, calls, scene)));
+    }
+    let last = links.iter().rfind(|link| link.call.is_readable());
+    (exchanges, last.map(|link| link.call.steps(scene, None, false)).unwrap_or_default())
+}
+
+/// Returns the last call that has reached a crashed node since its last start.
+pub(super) fn of_node(node: &str, calls: &[Call], scene: &Scene) -> Vec<PathStep> {
+    let start = scene.records.life(node).restarts((0, scene.until)).pop().unwrap_or(0);
+    let has_arrived = |call: &Call| matches!(call.request.delivery(scene), Delivery::Usual | Delivery::Late { .. });
+    let is_own = |call: &&Call| call.is_readable() && call.involves(node, scene) && has_arrived(call);
+    let last = calls.iter().rev().take_while(|call| call.request.time >= start).find(is_own);
+    last.map(|call| call.steps(scene, None, false)).unwrap_or_default()
 }

@@ -1,23 +1,28 @@
 //! The path of a write: who sent its bytes to whom, who stored and synced them, and where a copy was lost or repeated. It comes
 //! from the timeline of a replay, and needs no knowledge of a protocol.
 //!
-//! - `inquiry`: what a replay has to record, and the single pass over its timeline.
+//! - `inquiry`: what a replay has to record, and what is kept of its timeline.
+//! - `reading`, `scene`: the single pass over that timeline, and all that its results refer to.
 //! - `subject`: the writes that bear on a violation, and the bytes by which they are known.
 //! - `trail`: each place at which these bytes were seen.
-//! - `steps`, `facts`: a trail as a list of steps, and in a few sentences.
-//! - `traffic`: the readable messages between hosts, as requests with their replies.
-//! - `clue`, `blame`, `thread`: the ID that a failure names, its messages, and the faults that hit them.
-//! - `stored`: the writes, reads and losses of that ID in files.
-//! - `exchange`: the messages around a fault.
+//! - `steps`, `facts`, `write_fact`: a trail as a list of steps, and in a few sentences.
+//! - `traffic`, `hit`: the readable messages between hosts as requests with their replies, and the faults that hit them.
+//! - `clue`, `named`, `id`: the words that may be IDs, those that a failure names, and the one that the test has sent.
+//! - `thread`, `stored`: the messages of that ID, and its writes, reads and losses in files.
+//! - `exchange`: the messages of a failure without an ID.
 //! - `waits`: what a process that hangs waits for.
 //! - `nearby`: all events just before the failure.
 
-mod blame;
 mod clue;
 mod exchange;
 mod facts;
+mod hit;
+mod id;
 mod inquiry;
+mod named;
 mod nearby;
+mod reading;
+mod scene;
 mod steps;
 mod stored;
 mod subject;
@@ -25,25 +30,29 @@ mod thread;
 mod traffic;
 mod trail;
 mod waits;
+mod write_fact;
 
-pub(super) use blame::blamed;
 pub use clue::Clue;
 pub use inquiry::Inquiry;
 pub use nearby::{Category, Happening};
 pub(super) use thread::Thread;
 pub(super) use trail::Removal;
 
+use super::{Records, records::cuts, relevance::Relevance};
 use crate::run::Run;
 use serde::{Deserialize, Serialize};
 use whitewater_explain::timeline::Party;
-use whitewater_model::{checker::Violation, store::read_json};
+use whitewater_model::{checker::Violation, history::Fault, store::read_json};
 
-/// The number of faults whose messages are shown.
-const EXCHANGES_MAX: usize = 2;
+/// Earlier versions have also followed words that were no IDs.
+const VERSION: u32 = 2;
 
 /// All that is kept of a timeline. Times are in ns since the start of the run.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Paths {
+    /// `explain` records the timeline again if this is below [`VERSION`].
+    #[serde(default)]
+    version: u32,
     /// The summary of the violation, if they are about one.
     violation: Option<String>,
     pub paths: Vec<Path>,
@@ -54,6 +63,9 @@ pub struct Paths {
     /// Those of the program that has failed.
     #[serde(default)]
     pub(crate) last_messages: Vec<PathStep>,
+    /// The last faults that have hit its calls.
+    #[serde(default)]
+    pub(crate) last_faults: Vec<u64>,
     /// Sentences about processes that hang.
     pub waits: Vec<String>,
     /// Sentences about what the timeline cannot show.
@@ -61,12 +73,10 @@ pub struct Paths {
     pub(crate) nearby: Vec<Happening>,
 }
 
-/// The messages around a fault.
+/// The messages around the one that a fault has hit.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct FaultMessages {
     pub fault: u64,
-    /// Whether the fault has hit a request with the number or the ID that the failure names.
-    pub has_clue: bool,
     /// The process whose connection had the message for which the fault has waited.
     #[serde(default)]
     pub process: Option<u32>,
@@ -130,28 +140,43 @@ impl Paths {
     /// Returns what `explain` has saved about this violation, or without one about a missed limit.
     pub(crate) fn read(run: &Run, violation: Option<&Violation>) -> Option<Paths> {
         let saved: Paths = read_json(&run.dir.paths()).ok()?;
-        (saved.violation.as_ref() == violation.map(|it| &it.summary)).then_some(saved)
+        (saved.violation.as_ref() == violation.map(|violation| &violation.summary)).then_some(saved)
     }
 
-    /// Keeps the messages of the first of these faults.
-    pub(super) fn keep_exchanges(&mut self, faults: impl Iterator<Item = u64>) {
-        let found = faults.filter_map(|id| self.exchanges.iter().find(|it| it.fault == id));
-        self.exchanges = found.take(EXCHANGES_MAX).cloned().collect();
+    /// Drops the needless faults, and the messages around those that the story does not have.
+    pub(super) fn with_only(mut self, relevance: &Relevance) -> Paths {
+        for path in &mut self.paths {
+            path.steps.retain(|step| step.fault.is_none_or(|id| !relevance.needless.contains(&id)));
+        }
+        if let Some(thread) = &mut self.thread {
+            thread.faults.retain(|id| !relevance.needless.contains(id));
+            thread.retry.take_if(|retry| relevance.needless.contains(&retry.fault));
+        }
+        self.exchanges.retain(|exchange| relevance.is_told(exchange.fault));
+        self
     }
 
-    /// Returns the faults at the messages of a process.
-    pub(super) fn faults_at(&self, process: u32) -> impl Iterator<Item = u64> {
-        self.exchanges.iter().filter(move |it| it.process == Some(process)).map(|it| it.fault)
+    /// Returns the path of the first write, if its bytes were seen.
+    pub(super) fn path(&self) -> Option<&Path> {
+        self.paths.first().filter(|path| !path.steps.is_empty())
     }
 
-    pub(super) fn has_repeat(&self) -> bool {
-        self.paths.iter().any(|path| path.is_repeated)
+    pub(super) fn has_subject(&self) -> bool {
+        self.path().is_some() || self.thread.is_some()
     }
 
-    /// Returns the times at which a copy or a message was lost.
-    pub(super) fn losses(&self) -> impl Iterator<Item = u64> {
-        let steps = self.paths.iter().take(1).flat_map(|path| &path.steps);
-        steps.filter(|step| matches!(step.kind, PathStepKind::Loss | PathStepKind::UnreadMessage)).map(|step| step.time)
+    /// Returns whether the steps of a write or an ID show what the faults have done to it.
+    pub(super) fn shows_faults(&self) -> bool {
+        self.path().is_some() || self.thread.as_ref().is_some_and(|thread| !thread.faults.is_empty())
+    }
+
+    /// Returns the faults that have lost a message or a copy of the write, or have hit the ID or the failed command.
+    pub(super) fn faults(&self, records: &Records) -> Vec<u64> {
+        match (self.path(), &self.thread) {
+            (Some(path), _) => path.steps.iter().filter_map(|step| step.lost_by(records)).collect(),
+            (None, Some(thread)) => thread.faults.clone(),
+            (None, None) => self.last_faults.clone(),
+        }
     }
 
     pub(super) fn facts(&self) -> &[String] {
@@ -164,7 +189,23 @@ impl PathStep {
     pub(crate) fn detail(&self) -> Option<&String> {
         let is_message =
             matches!(self.kind, PathStepKind::Message | PathStepKind::UnreadMessage) && !self.is_to_client();
-        self.payload.as_ref().filter(|_| is_message).or(self.source.first())
+        match &self.payload {
+            Some(payload) if is_message => Some(payload),
+            _ => self.source.first(),
+        }
+    }
+
+    /// Returns the fault that has kept this message from its receiver, or has ended the node that lost this copy.
+    fn lost_by(&self, records: &Records) -> Option<u64> {
+        let fault = match (self.kind, self.from.as_deref()?, self.to.as_deref()) {
+            (PathStepKind::UnreadMessage, from, Some(to)) => {
+                let stops = |fault: &&Fault| cuts(fault, from, to) || fault.nodes_down.iter().any(|node| node == to);
+                records.effective((self.time, self.time)).find(stops)
+            }
+            (PathStepKind::Loss, node, _) => records.killer(node, self.time),
+            _ => None,
+        };
+        fault.map(|fault| fault.id)
     }
 
     pub(super) fn ends_operation(&self) -> bool {

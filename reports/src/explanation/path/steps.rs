@@ -2,13 +2,13 @@
 
 use super::{
     PathStep, PathStepKind as Kind,
-    inquiry::Scene,
+    scene::Scene,
     subject::Subject,
     trail::{FileCopy, Sighting, Trail, Transfer},
 };
 use crate::{
     explanation::{
-        sign::Answer,
+        answer::Answer,
         story::{Delivery, Fact, Obstacle, Who},
     },
     fault_row::named,
@@ -16,7 +16,7 @@ use crate::{
 };
 use std::collections::{BTreeMap, BTreeSet};
 use whitewater_explain::timeline::Party;
-use whitewater_model::history::{Effect, Outcome};
+use whitewater_model::history::Outcome;
 
 /// A process has at most so many steps of one kind for each receiver or file, and so many again in the last exchange.
 const REPEATS_MAX: usize = 2;
@@ -44,8 +44,12 @@ impl<'a> Steps<'a> {
         let recent = exchange.or(scene.case.answer.as_ref().map(|answer| answer.start)).unwrap_or(u64::MAX);
         let mut steps =
             Steps { scene, steps: Vec::new(), left_out: trail.left_out, repeats: BTreeMap::new(), recent, repeats_max };
-        trail.sent.iter().for_each(|sent| steps.message(sent, trail));
-        trail.copies.iter().for_each(|copy| steps.copy(copy, subject));
+        for sent in &trail.sent {
+            steps.message(sent, trail);
+        }
+        for copy in &trail.copies {
+            steps.copy(copy, subject);
+        }
         for (seen, path) in &trail.reads {
             steps.add(seen, path, Fact::Read { who: scene.label(seen), path: path.clone() });
         }
@@ -98,12 +102,18 @@ impl<'a> Steps<'a> {
         self
     }
 
+    pub fn with_sources(self) -> Vec<PathStep> {
+        let sources = self.scene.sources(self.steps.iter().map(|(_, stack)| *stack));
+        let with_source = |(step, stack)| PathStep { source: sources.get(&stack).cloned().unwrap_or_default(), ..step };
+        self.steps.into_iter().map(with_source).collect()
+    }
+
     /// Returns the step unless it is left out. `target` is its receiver or its file.
     fn add(&mut self, seen: &Sighting, target: &str, fact: Fact) -> Option<&mut PathStep> {
         let step = fact.at(seen.time);
         let kind = step.kind;
         if let Some((last, _)) =
-            self.steps.iter_mut().rev().take(2).find(|(it, _)| it.time == seen.time && it.kind == kind)
+            self.steps.iter_mut().rev().take(2).find(|(last, _)| last.time == seen.time && last.kind == kind)
             && last.from == step.from
             && kind != Kind::Loss
             // All steps of the set-up have the time 0.
@@ -173,7 +183,7 @@ impl<'a> Steps<'a> {
         let Scene { records, case, until, .. } = self.scene;
         let Some(own) = subject.operation else { return };
         let mut add = |step: PathStep| {
-            let is_known = self.steps.iter().any(|(it, _)| it.time == step.time && it.ends_operation());
+            let is_known = self.steps.iter().any(|(known, _)| known.time == step.time && known.ends_operation());
             if (start..=*until).contains(&step.time) && !is_known {
                 self.steps.push((step, 0));
             }
@@ -183,14 +193,15 @@ impl<'a> Steps<'a> {
             add(Fact::Ended { node: records.node_of(own).map(str::to_owned), outcome: own.outcome, error }.at(time));
         }
         // The operations of a long witness would hide the steps.
-        let others = case
-            .witness
-            .iter()
-            .filter(|_| case.witness.len() <= ANSWERS_MAX)
-            .filter(|it| it.outcome == Outcome::Ok.name());
-        let others = others.filter_map(|it| Answer::of(records, it));
+        let witness = if case.witness.len() <= ANSWERS_MAX { case.witness } else { &[] };
+        let others = witness.iter().filter(|other| other.outcome == Outcome::Ok.name());
+        let others = others.filter_map(|other| Answer::of(records, other));
         for Answer { end: time, node, text, .. } in case.answer.iter().cloned().chain(others) {
-            let home = records.operations.iter().find(|it| it.end_time == Some(time)).and_then(|it| it.node.as_deref());
+            let home = records
+                .operations
+                .iter()
+                .find(|other| other.end_time == Some(time))
+                .and_then(|other| other.node.as_deref());
             add(Fact::Answered { home: home.map(str::to_owned), node: node.map(str::to_owned), operation: text }
                 .at(time));
         }
@@ -198,7 +209,7 @@ impl<'a> Steps<'a> {
 
     fn context(&mut self, start: u64, end: u64) {
         let records = self.scene.records;
-        for fault in records.in_force((start, end)).filter(|fault| fault.evidence.effect == Effect::Installed) {
+        for fault in records.effective((start, end)) {
             let fact =
                 Fact::Fault { id: fault.id, name: named(fault), effect: None, until: fault.healed.or(Some(u64::MAX)) };
             self.steps.push((fact.at(fault.started.unwrap_or(0)), 0));

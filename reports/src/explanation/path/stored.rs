@@ -2,12 +2,11 @@
 
 use super::{
     Clue, PathStep, PathStepKind as Kind, Thread,
-    inquiry::{Scene, sources},
+    scene::Scene,
     steps::Steps,
     subject::Subject,
     trail::{Sighting, Trail},
 };
-use whitewater_model::store::RunDir;
 
 const STEPS_MAX: usize = 6;
 /// Binary formats have no separators, so an ID of this length also counts between letters.
@@ -24,7 +23,7 @@ pub(super) fn is_whole(clue: &Clue, neighbours: [Option<u8>; 2]) -> bool {
 }
 
 /// Returns `None` if no program has written the ID to a file.
-pub(super) fn follow(clue: &Clue, trail: &Trail, scene: &Scene, replay: &RunDir) -> Option<Thread> {
+pub(super) fn follow(clue: &Clue, trail: &Trail, scene: &Scene) -> Option<Thread> {
     let first_write = trail.copies.first()?.seen.time;
     let disk_loss = first_disk_loss(trail).map(|(_, loss)| (scene.label(loss).name, loss.time));
     let mut all = Steps::of(scene, &Subject::of_string(&clue.text), trail);
@@ -36,15 +35,14 @@ pub(super) fn follow(clue: &Clue, trail: &Trail, scene: &Scene, replay: &RunDir)
     });
     let count = all.steps.len();
     all.steps.dedup_by(|(next, _), (step, _)| next.kind == Kind::Read && next.text == step.text);
-    let Steps { steps, left_out, .. } = all.shortened(STEPS_MAX);
+    let all = all.shortened(STEPS_MAX);
     let mut notes = Vec::new();
-    if steps.len() < count || left_out > 0 {
+    if all.steps.len() < count || all.left_out > 0 {
         notes.push(format!("`explain --follow {}` shows more of its writes and reads.", clue.text));
     }
-    let sources = sources(replay, steps.iter().map(|(_, stack)| *stack));
-    let with_source = |(step, stack)| PathStep { source: sources.get(&stack).cloned().unwrap_or_default(), ..step };
-    let steps = steps.into_iter().map(with_source).collect();
-    Some(Thread { clue: clue.clone(), steps, faults: Vec::new(), disk_loss, notes })
+    let fault = disk_loss.as_ref().and_then(|(node, time)| scene.records.killer(node, *time));
+    let faults = Vec::from_iter(fault.map(|fault| fault.id));
+    Some(Thread { clue: clue.clone(), steps: all.with_sources(), faults, disk_loss, retry: None, notes })
 }
 
 /// Adds to a thread of messages the first write of its ID that a disk has lost, with that loss and its fault.
@@ -53,8 +51,8 @@ pub(super) fn add_disk_loss(thread: &mut Thread, trail: &Trail, scene: &Scene) {
     let node = scene.label(loss).name;
     let all = Steps::of(scene, &Subject::of_string(&thread.clue.text), trail).steps;
     for (kind, time) in [(Kind::Write, write.time), (Kind::Loss, loss.time)] {
-        let is_it = |step: &&PathStep| (step.kind, step.time) == (kind, time) && step.from.as_ref() == Some(&node);
-        thread.steps.extend(all.iter().map(|(step, _)| step).find(is_it).cloned());
+        let is_wanted = |step: &&PathStep| (step.kind, step.time) == (kind, time) && step.from.as_ref() == Some(&node);
+        thread.steps.extend(all.iter().map(|(step, _)| step).find(is_wanted).cloned());
     }
     let fault = scene.records.killer(&node, loss.time).map(|fault| fault.id);
     thread.faults.extend(fault.filter(|id| !thread.faults.contains(id)));

@@ -3,9 +3,9 @@
 use crate::{
     explanation::{
         Records,
+        answer::Answer,
         data::{seen, written},
         missing,
-        sign::Answer,
     },
     operation::Sentence,
     text::clip,
@@ -57,32 +57,23 @@ impl<'a> Subject<'a> {
 impl<'a> Case<'a> {
     pub fn of(records: &Records<'a>, violation: &'a Violation) -> Option<Case<'a>> {
         let Witness::Operations { operations: witness, .. } = &violation.witness else { return None };
-        let last = witness.iter().max_by_key(|it| (it.end.is_some() && it.end == violation.time, it.end))?;
+        let last = witness.iter().max_by_key(|told| (told.end.is_some() && told.end == violation.time, told.end))?;
         let missing = missing::find(records, violation, witness, last);
         let known = missing.as_ref().map(|missing| missing.known.start);
-        let mut operations = Vec::from_iter(witness.iter().filter_map(|it| records.operation(it)));
+        let mut operations = Vec::from_iter(witness.iter().filter_map(|told| records.operation(told)));
         // If a proof begins with an update, its operations on other keys only show that the system has gone on.
-        let first = operations.iter().min_by_key(|it| it.last_time()).filter(|it| !it.only_reads());
-        let keys = first.map(|it| Sentence::new(it).keys).unwrap_or_default();
-        if !keys.is_empty() && !witness.iter().any(WitnessOperation::is_transaction) {
-            operations.retain(|it| Sentence::new(it).keys.iter().any(|key| keys.contains(key)));
+        if let Some(first) = operations.iter().min_by_key(|operation| operation.last_time()).copied()
+            && !first.only_reads()
+            && !witness.iter().any(WitnessOperation::is_transaction)
+        {
+            operations.retain(|operation| shares_key(first, operation));
         }
-        operations.sort_by_key(|it| (Some(it.call_time) != known, !is_write(it), Reverse(it.last_time())));
+        operations.sort_by_key(|other| (Some(other.call_time) != known, !is_write(other), Reverse(other.last_time())));
 
         let mut writes = additions(records, &operations);
         if writes.is_empty() {
-            let lacking = missing.as_ref().and_then(|missing| Some((*operations.first()?, missing.value?.as_u64()?)));
-            let carried = operations.iter().flat_map(|it| values(it).into_iter().map(move |value| (*it, value)));
-            for (operation, value) in lacking.into_iter().chain(carried).take(CANDIDATES_MAX) {
-                if writes.len() < VALUES_MAX && writes.iter().all(|(_, known)| *known != Some(value)) {
-                    // An answer with many items, such as that of a watch, has mostly right ones.
-                    let is_meant = |writer: &&Operation| {
-                        !is_batch(operation) || violation.summary.contains(&format!("`{}`", request(writer)))
-                    };
-                    writes
-                        .extend(writer(records, operation, value).filter(is_meant).map(|writer| (writer, Some(value))));
-                }
-            }
+            let lacking = missing.as_ref().and_then(|missing| missing.value?.as_u64());
+            writes = with_values(records, &operations, lacking);
         }
         let is_missing = missing.is_some();
         let answer = missing.map_or_else(|| Answer::of(records, last), |missing| missing.missed);
@@ -111,6 +102,32 @@ fn request(operation: &Operation) -> String {
     Sentence::new(&Operation { outcome: Outcome::Info, found: None, ..operation.clone() }).to_string()
 }
 
+/// Returns the first writes whose values these operations have carried. `lacking` is a value of the first one.
+fn with_values<'a>(
+    records: &Records<'a>,
+    operations: &[&'a Operation],
+    lacking: Option<u64>,
+) -> Vec<(&'a Operation, Option<u64>)> {
+    let mut candidates = Vec::from_iter(operations.first().copied().zip(lacking));
+    // An answer with many items, such as that of a watch, has mostly right ones.
+    for operation in operations.iter().filter(|operation| !is_batch(operation)) {
+        candidates.extend(values(operation).into_iter().map(|value| (*operation, value)));
+    }
+    let mut writes = Vec::new();
+    for (carrier, value) in candidates.into_iter().take(CANDIDATES_MAX) {
+        if writes.len() < VALUES_MAX && writes.iter().all(|(_, known)| *known != Some(value)) {
+            writes.extend(writer(records, carrier, value).map(|writer| (writer, Some(value))));
+        }
+    }
+    writes
+}
+
+/// An operation without a key shares one with all.
+fn shares_key(operation: &Operation, other: &Operation) -> bool {
+    let keys = Sentence::new(operation).keys;
+    keys.is_empty() || Sentence::new(other).keys.iter().any(|key| keys.contains(key))
+}
+
 fn is_batch(operation: &Operation) -> bool {
     !is_write(operation)
         && seen(operation).is_empty()
@@ -134,7 +151,7 @@ fn values(operation: &Operation) -> Vec<u64> {
     let mut values = if is_write(operation) { sent(operation) } else { Vec::new() };
     let seen = seen(operation);
     for (_, value) in &seen {
-        let mut elements = Vec::from_iter(value.as_array().into_iter().flatten().filter_map(|it| it.as_u64()));
+        let mut elements = Vec::from_iter(value.as_array().into_iter().flatten().filter_map(Value::as_u64));
         elements.sort_unstable();
         values.extend(elements.windows(2).filter(|pair| pair[0] == pair[1]).map(|pair| pair[0]).chain(value.as_u64()));
     }
@@ -146,25 +163,23 @@ fn values(operation: &Operation) -> Vec<u64> {
 
 /// Returns the first operation that has sent a value which another one has carried.
 fn writer<'a>(records: &Records<'a>, carrier: &Operation, value: u64) -> Option<&'a Operation> {
-    let keys = Sentence::new(carrier).keys;
-    let shares_key = |it: &Operation| keys.is_empty() || Sentence::new(it).keys.iter().any(|key| keys.contains(key));
-    let writers = records.operations.iter().filter(|it| sent(it).contains(&value) && shares_key(it));
-    writers.min_by_key(|it| it.outcome == Outcome::Fail)
+    let writers = records.operations.iter().filter(|other| sent(other).contains(&value) && shares_key(carrier, other));
+    writers.min_by_key(|writer| writer.outcome == Outcome::Fail)
 }
 
 /// Returns the additions to the counter of a witness, if it has one.
 fn additions<'a>(records: &Records<'a>, witness: &[&'a Operation]) -> Vec<(&'a Operation, Option<u64>)> {
-    let Some((first, end)) = witness.first().zip(witness.iter().map(|it| it.last_time()).max()) else {
-        return Vec::new();
+    let Some(first) = witness.first() else { return Vec::new() };
+    let end = witness.iter().map(|operation| operation.last_time()).fold(0, u64::max);
+    let earlier = records.operations.iter().take_while(|operation| operation.call_time <= end);
+    let is_possible = |addition: &&Operation| {
+        Marks::is_addition(addition) && addition.input[0] == first.input[0] && addition.outcome != Outcome::Fail
     };
-    let all = records.operations.iter().take_while(|it| it.call_time <= end);
-    let is_possible =
-        |it: &&Operation| Marks::is_addition(it) && it.input[0] == first.input[0] && it.outcome != Outcome::Fail;
-    let mut all = Vec::from_iter(all.filter(is_possible));
-    all.sort_by_key(|it| (it.call != first.call, Reverse(it.last_time())));
+    let mut all = Vec::from_iter(earlier.filter(is_possible));
+    all.sort_by_key(|addition| (addition.call != first.call, Reverse(addition.last_time())));
     // If only one can be followed, it should be one that has counted.
-    if let Some(acknowledged) = all.iter().position(|it| it.outcome == Outcome::Ok) {
+    if let Some(acknowledged) = all.iter().position(|addition| addition.outcome == Outcome::Ok) {
         all[..=acknowledged].rotate_right(1);
     }
-    all.into_iter().take(ADDITIONS_MAX).map(|it| (it, None)).collect()
+    all.into_iter().take(ADDITIONS_MAX).map(|addition| (addition, None)).collect()
 }

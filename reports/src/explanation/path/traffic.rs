@@ -1,6 +1,6 @@
 //! Keeps the messages between hosts as readable text, and pairs requests with their replies.
 
-use super::{Clue, PathStep, inquiry::Scene, steps::PROMPT};
+use super::{Clue, PathStep, scene::Scene, steps::PROMPT};
 use crate::{
     explanation::story::{Delivery, Fact, Obstacle, Payload},
     text::clip,
@@ -124,7 +124,9 @@ impl Traffic {
             return;
         }
         let mut opener = process;
-        if let Some(peer) = self.streams.get_mut(&flow.id.reversed()).filter(|_| flow.id.is_stream()) {
+        if let Some(peer) = self.streams.get_mut(&flow.id.reversed())
+            && flow.id.is_stream()
+        {
             peer.header = None;
             opener = if flow.id.is_from_opener() { process } else { peer.process };
         }
@@ -221,7 +223,8 @@ fn interim_length(bytes: &[u8]) -> usize {
 /// Returns the position of the call with the message for which a fault has waited.
 pub(super) fn caught_by(fault: &Fault, calls: &[Call]) -> Option<usize> {
     let moment = sent_at(fault)? + SAME_MOMENT;
-    let last_part = |call: &Call| call.messages().flat_map(|it| [it.time, it.end]).filter(|time| *time <= moment).max();
+    let last_part =
+        |call: &Call| call.messages().flat_map(|sent| [sent.time, sent.end]).filter(|time| *time <= moment).max();
     calls
         .iter()
         .enumerate()
@@ -244,6 +247,15 @@ impl Call<'_> {
         other.request.flow.id.is_from_opener() && self.request.flow.id == other.request.flow.id.reversed()
     }
 
+    /// Returns false if the side that has accepted the connection has sent its first message.
+    pub fn is_from_opener(&self) -> bool {
+        self.request.flow.id.is_from_opener() || !self.request.flow.id.is_stream()
+    }
+
+    pub fn request_text(&self, clue: Option<&Clue>) -> String {
+        shortened(&self.request.text, clue, REQUEST_LETTERS)
+    }
+
     pub fn is_readable(&self) -> bool {
         self.messages().any(|message| !message.text.is_empty())
     }
@@ -260,7 +272,8 @@ impl Call<'_> {
     pub fn steps(&self, scene: &Scene, clue: Option<&Clue>, is_repeat: bool) -> Vec<PathStep> {
         let step = |message: &Message, reply: Option<&Message>, is_repeat| {
             let [from, to] = message.ends(scene).map(|party| scene.label_at(party, message.time));
-            let reply = reply.filter(|reply| !reply.text.is_empty()).map(|it| it.payload(scene, clue, REPLY_LETTERS));
+            let reply =
+                reply.filter(|reply| !reply.text.is_empty()).map(|reply| reply.payload(scene, clue, REPLY_LETTERS));
             Fact::Message { from, to, payload: message.payload(scene, clue, REQUEST_LETTERS), reply, is_repeat }
                 .at(message.time)
         };
@@ -334,7 +347,7 @@ mod tests {
     }
 
     fn calls(messages: &[&str]) -> Vec<String> {
-        let text = |call: &Call| Vec::from_iter(call.messages().map(|it| it.text.as_str())).join(" → ");
+        let text = |call: &Call| Vec::from_iter(call.messages().map(|sent| sent.text.as_str())).join(" → ");
         traffic(messages).calls().iter().map(text).collect()
     }
 

@@ -115,7 +115,7 @@ impl Tracker {
                 let files = [*device, file.unwrap_or(0)]..=[*device, file.unwrap_or(u64::MAX)];
                 let covers = |copy: &FileCopy| {
                     copy.seen.time + epoch <= *begun
-                        && range.as_ref().is_none_or(|it| it.contains(&(copy.range.end - 1)))
+                        && range.as_ref().is_none_or(|range| range.contains(&(copy.range.end - 1)))
                 };
                 for (_, state) in self.files.range_mut(files) {
                     state.sync(&mut self.trails, covers, &(seen.clone(), *is_done));
@@ -221,10 +221,12 @@ impl Trail {
 
     /// The timeline names the two connections of a proxy only once their link is healthy. Otherwise, their bytes show them.
     fn find_proxies(&self, parties: &mut Parties) {
-        let is_of_proxy = |it: &&Transfer| it.seen.party == Party::Clients && it.flow.id.is_from_opener();
+        let is_of_proxy = |other: &&Transfer| other.seen.party == Party::Clients && other.flow.id.is_from_opener();
         for taken in self.received.iter().filter(is_of_proxy) {
-            let is_next = |it: &&Transfer| it.seen.time >= taken.seen.time && it.seen.excerpt == taken.seen.excerpt;
-            let is_free = |it: &&Transfer| it.seen.process == taken.seen.process && !parties.is_from_proxy(it.flow.id);
+            let is_next =
+                |other: &&Transfer| other.seen.time >= taken.seen.time && other.seen.excerpt == taken.seen.excerpt;
+            let is_free =
+                |other: &&Transfer| other.seen.process == taken.seen.process && !parties.is_from_proxy(other.flow.id);
             if parties.arrival(taken.flow.id) == taken.flow.id
                 && let Some(passed) = self.sent.iter().filter(is_of_proxy).filter(is_next).find(is_free)
             {
@@ -235,14 +237,16 @@ impl Trail {
 
     /// A connection keeps the offsets of its bytes. Otherwise, a receipt belongs to the last message before it.
     fn pair(&mut self, parties: &Parties) {
-        self.sent.retain(|it| !parties.is_from_proxy(it.flow.id));
+        self.sent.retain(|message| !parties.is_from_proxy(message.flow.id));
         let mut by_flow = BTreeMap::<_, Vec<&mut Transfer>>::new();
         self.sent.iter_mut().for_each(|sent| by_flow.entry(parties.arrival(sent.flow.id)).or_default().push(sent));
         for receipt in &self.received {
             let is_exact = receipt.flow.id.is_stream() && !parties.is_from_proxy(receipt.flow.id);
             let mut earlier = by_flow.get_mut(&receipt.flow.id).into_iter().flatten();
-            let fits = |it: &Transfer| it.read.is_none() && it.seen.time <= receipt.seen.time;
-            if let Some(sent) = earlier.rfind(|it| fits(it) && (!is_exact || it.offset == receipt.offset)) {
+            let fits = |message: &Transfer| message.read.is_none() && message.seen.time <= receipt.seen.time;
+            if let Some(sent) =
+                earlier.rfind(|message| fits(message) && (!is_exact || message.offset == receipt.offset))
+            {
                 sent.read = Some((receipt.seen.time, receipt.seen.party));
             }
         }
@@ -270,8 +274,8 @@ impl Trail {
     }
 
     pub fn sightings(&self) -> impl Iterator<Item = &Sighting> {
-        let transfers = self.sent.iter().chain(&self.received).map(|it| &it.seen);
-        let in_files = self.copies.iter().map(|it| &it.seen).chain(self.reads.iter().map(|(seen, _)| seen));
+        let transfers = self.sent.iter().chain(&self.received).map(|transfer| &transfer.seen);
+        let in_files = self.copies.iter().map(|copy| &copy.seen).chain(self.reads.iter().map(|(seen, _)| seen));
         transfers.chain(in_files).chain(&self.prints)
     }
 
@@ -281,7 +285,7 @@ impl Trail {
             self.copies.iter().filter_map(|copy| copy.end.as_ref().map(|(seen, removal)| (copy, seen, *removal)));
         ended.filter(|(_, seen, removal)| {
             let remains = |other: &FileCopy| other.seen.party == seen.party && other.exists_at(seen.time);
-            removal.is_by_disk() || self.left_out == 0 && !self.copies.iter().any(remains)
+            removal.is_by_disk() || (self.left_out == 0 && !self.copies.iter().any(remains))
         })
     }
 }
@@ -293,14 +297,14 @@ impl FileCopy {
         let written = self.seen.time + epoch;
         let next = [self.sync.as_ref().map(|(seen, _)| seen), self.end.as_ref().map(|(seen, _)| seen)];
         let next = next.into_iter().flatten().map(|seen| seen.time + epoch).min().unwrap_or(u64::MAX);
-        let later = &record.operations[record.operations.partition_point(|it| it.time < written)..];
-        let write = later.iter().take_while(|it| it.time < next).find(|it| {
-            matches!(it.call, RecordedCall::Write { offset, length } if (offset..offset + length).contains(&(self.range.end - 1)))
-                && self.path.ends_with(&it.path)
+        let later = &record.operations[record.operations.partition_point(|call| call.time < written)..];
+        let write = later.iter().take_while(|call| call.time < next).find(|call| {
+            matches!(call.call, RecordedCall::Write { offset, length } if (offset..offset + length).contains(&(self.range.end - 1)))
+                && self.path.ends_with(&call.path)
         })?;
-        let is_name = |it: &FileOperation| {
-            it.file == write.file
-                && matches!(it.call, RecordedCall::Create | RecordedCall::Link | RecordedCall::Rename { .. })
+        let is_name = |call: &FileOperation| {
+            call.file == write.file
+                && matches!(call.call, RecordedCall::Create | RecordedCall::Link | RecordedCall::Rename { .. })
         };
         record.losses.iter().filter(|loss| loss.time >= write.time).find_map(|loss| {
             let time = loss.time.saturating_sub(epoch);

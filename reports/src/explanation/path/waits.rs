@@ -1,10 +1,9 @@
 //! Says since when a process that hangs has waited, and for what.
 
-use super::inquiry::{Scene, sources};
+use super::scene::Scene;
 use crate::text::{at, plural};
 use std::collections::BTreeMap;
 use whitewater_explain::timeline::{Action, Event, Flow, FlowId, Parties, Party, WaitingThread, excerpt};
-use whitewater_model::store::RunDir;
 
 const SENTENCES_MAX: usize = 6;
 /// A wait that begins within this time of an outage, in ns, may be its cause.
@@ -53,15 +52,16 @@ impl Waits {
                 let threads = match self.stuck {
                     Stuck::Family(root) if parties.descends_from(*process, root) => threads.clone(),
                     Stuck::Nodes { outage } if parties.of(*process) != Party::Clients => {
-                        let is_new =
-                            |it: &&WaitingThread| it.since.abs_diff(epoch + outage) < AT_OUTAGE && it.since > epoch;
+                        let is_new = |thread: &&WaitingThread| {
+                            thread.since.abs_diff(epoch + outage) < AT_OUTAGE && thread.since > epoch
+                        };
                         blocked(threads.iter().filter(is_new))
                     }
                     Stuck::HalfOpen if parties.of(*process) != Party::Clients => {
                         forgotten.retain(|flow| flow.id.is_from_opener());
                         threads
                             .iter()
-                            .filter(|it| it.flow.is_some_and(|flow| forgotten.contains(&flow)))
+                            .filter(|thread| thread.flow.is_some_and(|flow| forgotten.contains(&flow)))
                             .cloned()
                             .collect()
                     }
@@ -76,9 +76,9 @@ impl Waits {
         }
     }
 
-    pub fn sentences(&self, scene: &Scene, replay: &RunDir) -> Vec<String> {
+    pub fn sentences(&self, scene: &Scene) -> Vec<String> {
         let threads = self.states.values().flat_map(|state| &state.threads);
-        let sources = sources(replay, threads.map(|thread| thread.stack));
+        let sources = scene.sources(threads.map(|thread| thread.stack));
         let mut sentences = Vec::new();
         // A parent mostly waits for its child.
         for (process, state) in self.states.iter().rev() {
@@ -98,8 +98,11 @@ impl Waits {
                 } else {
                     name.clone()
                 };
-                let place =
-                    sources.get(stack).and_then(|all| all.first()).map(|it| format!(" at {it}")).unwrap_or_default();
+                let place = sources
+                    .get(stack)
+                    .and_then(|all| all.first())
+                    .map(|line| format!(" at {line}"))
+                    .unwrap_or_default();
                 let end = flow.map_or(".".to_owned(), |flow| format!(", on {}", state.describe(flow, scene)));
                 let since = at(since.saturating_sub(scene.epoch));
                 sentences.push(format!("{who} had waited in {call}{place} since {since}{end}"));
@@ -118,9 +121,9 @@ impl Waits {
 /// Returns the first thread of a server that waits for a connection which it has opened, and the first at a lock. Its other
 /// threads wait for requests, or behind these.
 fn blocked<'a>(threads: impl Iterator<Item = &'a WaitingThread> + Clone) -> Vec<WaitingThread> {
-    let at_connection = threads.clone().filter(|it| it.flow.is_some_and(|flow| flow.id.is_from_opener()));
-    let at_lock = threads.filter(|it| it.call == "futex").min_by_key(|it| it.since);
-    at_connection.min_by_key(|it| it.since).into_iter().chain(at_lock).cloned().collect()
+    let at_connection = threads.clone().filter(|thread| thread.flow.is_some_and(|flow| flow.id.is_from_opener()));
+    let at_lock = threads.filter(|thread| thread.call == "futex").min_by_key(|thread| thread.since);
+    at_connection.min_by_key(|thread| thread.since).into_iter().chain(at_lock).cloned().collect()
 }
 
 impl State {
@@ -129,7 +132,7 @@ impl State {
         let peer = scene
             .parties
             .receiver(flow)
-            .map_or_else(|| flow.to.ip().to_string(), |it| scene.label_at(it, scene.until).to_string());
+            .map_or_else(|| flow.to.ip().to_string(), |party| scene.label_at(party, scene.until).to_string());
         let mut text = format!("a connection to port {} of {peer}", flow.to.port());
         text += if self.forgotten.contains(&flow) { ", which that side no longer had." } else { "." };
         text.extend(

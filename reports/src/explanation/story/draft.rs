@@ -3,8 +3,10 @@
 use super::{Fact, Story, Who};
 use crate::{
     explanation::{
-        Clue, Crash, ExplainedViolation, Mark, Path, PathStep, PathStepKind as Kind, Paths, Records, StepKind,
-        effect::{deed, hits, kills, on_nodes},
+        Crash, Happening, Path, PathStep, PathStepKind as Kind, Paths, Records, StepKind,
+        answer::Answer,
+        crash::Tie,
+        effect::{deed, hits, kills, on_nodes, victims},
         path::Thread,
     },
     fault_row::{named, short_name},
@@ -22,10 +24,8 @@ use whitewater_model::{
 
 /// The greatest number of steps before the failure, unless more are essential.
 const STEPS_MAX: usize = 11;
-const FAULTS_MAX: usize = 3;
 const WITNESS_MAX: usize = 4;
-/// The number of lines of output that are shown after a restart.
-const LINES_MAX: usize = 2;
+const REACTIONS_MAX: usize = 2;
 /// A shorter fault, in ns, is told as one moment.
 const MOMENT: u64 = 10_000_000;
 
@@ -46,27 +46,16 @@ pub(super) struct Draft<'a> {
     notes: Vec<String>,
     /// The faults whose messages are among the steps.
     shown_triggers: Vec<u64>,
-    /// Whether a note says how to get steps for a failed check. That is worth telling even without any.
-    has_advice: bool,
 }
 
 impl<'a> Draft<'a> {
     pub fn new(run: &'a Run, records: &'a Records<'a>, end: u64) -> Draft<'a> {
-        Draft {
-            run,
-            records,
-            end,
-            steps: Vec::new(),
-            subject: None,
-            notes: Vec::new(),
-            shown_triggers: Vec::new(),
-            has_advice: false,
-        }
+        Draft { run, records, end, steps: Vec::new(), subject: None, notes: Vec::new(), shown_triggers: Vec::new() }
     }
 
     fn add(&mut self, rank: Rank, step: PathStep) {
         let is_same = |known: &PathStep| {
-            known.time == step.time && (known.text == step.text || [known, &step].iter().all(|it| it.ends_operation()))
+            known.time == step.time && (known.text == step.text || (known.ends_operation() && step.ends_operation()))
         };
         if step.time <= self.end && !self.steps.iter().any(|(_, known)| is_same(known)) {
             self.steps.push((rank, step));
@@ -105,6 +94,7 @@ impl<'a> Draft<'a> {
         }
     }
 
+    /// Adds the steps of an ID, and the lines of output that name it.
     pub fn add_thread(&mut self, thread: &Thread) {
         self.subject = Some(thread.clue.to_string());
         self.notes.extend(thread.notes.iter().cloned());
@@ -114,51 +104,58 @@ impl<'a> Draft<'a> {
         }
         for line in Output::around(self.run, self.end).lines {
             if thread.clue.is_named_in(&line.text) {
-                self.add(
-                    Rank::Minor,
-                    Fact::Printed { who: self.who(&line.node, line.time), line: Some(line.text) }.at(line.time),
-                );
+                self.add_line(Rank::Minor, &line);
             }
         }
     }
 
-    /// Adds the last messages of the program that has failed, and those around the first fault.
-    pub fn add_messages(&mut self, timeline: &Paths) {
+    /// Adds the last messages of the program that has failed.
+    pub fn add_last_messages(&mut self, timeline: &Paths) {
+        self.notes.extend(timeline.paths.iter().take(1).flat_map(|path| &path.notes).chain(&timeline.notes).cloned());
         for step in &timeline.last_messages {
-            self.add(Rank::Useful, step.clone());
+            self.add(Rank::Essential, step.clone());
         }
-        if let Some(exchange) = timeline.exchanges.first() {
+    }
+
+    /// Adds the message that each fault has hit, and its neighbours in the same process.
+    pub fn add_exchanges(&mut self, timeline: &Paths) {
+        for exchange in &timeline.exchanges {
             self.shown_triggers.push(exchange.fault);
-            let rank = if exchange.process.is_some() { Rank::Useful } else { Rank::Minor };
             for step in exchange.path.steps.iter().filter(|step| step.kind != Kind::Context) {
-                self.add(rank, step.clone());
+                self.add(Rank::Useful, step.clone());
             }
         }
     }
 
+    /// Adds the operations on the files whose loss matters, or the call at which a fault has struck.
     pub fn add_files(&mut self, crash: &Crash) {
-        // The steps just before a crash count more than earlier ones.
-        for step in crash.steps.iter().rev() {
-            let is_essential =
-                step.is_central || step.mark == Some(Mark::Cause) || step.kind == StepKind::Acknowledgement;
-            if matches!(step.kind, StepKind::Operation | StepKind::Acknowledgement) {
-                self.add(if is_essential { Rank::Essential } else { Rank::Useful }, step.told(&crash.node));
-            }
+        if crash.tie == Tie::Node {
+            return;
+        }
+        for step in &crash.steps {
+            let rank = match (step.kind, crash.tie) {
+                (StepKind::Acknowledgement, _) => Rank::Essential,
+                (StepKind::Operation, Tie::Suspect) if step.is_suspect => Rank::Essential,
+                (StepKind::Operation, Tie::Suspect) if step.is_in_suspect_file => Rank::Useful,
+                (StepKind::Operation, Tie::Call) if step.is_central => Rank::Essential,
+                (StepKind::Operation, Tie::Call) if step.is_next_to_central => Rank::Useful,
+                _ => continue,
+            };
+            self.add(rank, step.told(&crash.node));
         }
         let incident = &crash.incidents[crash.focus];
-        let fault = incident.fault.as_ref().and_then(|fault| self.fault(fault.id));
         if incident.is_restart {
             self.add(Rank::Essential, Fact::Down { who: self.who(&crash.node, incident.time) }.at(incident.time));
         }
-        fault.into_iter().for_each(|fault| self.add_fault(Rank::Essential, fault));
     }
 
-    pub fn add_witness(&mut self, witness: &Witness) {
+    pub fn add_witness(&mut self, witness: &'a Witness) {
         match witness {
             Witness::Operations { operations, .. } => {
                 for told in ends_of(operations) {
                     if let Some(operation) = self.records.operation(told) {
-                        self.add_operation(operation, &told.text);
+                        let answer = Answer::of(self.records, told);
+                        self.add_operation(operation, answer.as_ref().map_or(&told.text, |answer| &answer.text));
                     }
                 }
             }
@@ -174,17 +171,13 @@ impl<'a> Draft<'a> {
 
     fn add_operation(&mut self, operation: &'a Operation, text: &str) {
         let Some(time) = operation.end_time else { return };
-        let who = self.records.node_of(operation).map(|node| self.who(node, time));
-        self.add(
-            Rank::Essential,
-            Fact::Operation {
-                who,
-                home: operation.node.as_deref().map(str::to_owned),
-                text: text.to_owned(),
-                outcome: operation.outcome,
-            }
-            .at(time),
-        );
+        let fact = Fact::Operation {
+            who: self.records.node_of(operation).map(|node| self.who(node, time)),
+            home: operation.node.as_deref().map(str::to_owned),
+            text: text.to_owned(),
+            outcome: operation.outcome,
+        };
+        self.add(Rank::Essential, fact.at(time));
     }
 
     /// Adds the last success of an operation or a command, its next try, and the faults between them.
@@ -192,160 +185,115 @@ impl<'a> Draft<'a> {
         let (Ability::Operation { function: name, node, .. } | Ability::Command { name, node, .. }) = ability else {
             return None;
         };
-        let is_try = |it: &&Operation| it.f == *name && (node.is_none() || it.node.as_deref() == node.as_deref());
+        let is_try = |operation: &&Operation| {
+            operation.f == *name && (node.is_none() || operation.node.as_deref() == node.as_deref())
+        };
         let mut tries = self.records.operations.iter().filter(is_try);
-        let success = tries.clone().rfind(|it| it.outcome == Outcome::Ok)?;
-        let failure = tries.find(|it| it.call > success.call)?;
+        let success = tries.clone().rfind(|operation| operation.outcome == Outcome::Ok)?;
+        let failure = tries.find(|operation| operation.call > success.call)?;
         self.add_operation(success, name);
         self.add_operation(failure, name);
-        for fault in self.records.in_force((success.call_time, failure.last_time())) {
+        for fault in self.records.effective((success.call_time, failure.last_time())) {
             self.add_fault(Rank::Useful, fault);
         }
         Some(())
     }
 
-    fn fault(&self, id: u64) -> Option<&'a Fault> {
-        self.records.faults.iter().find(|fault| fault.id == id)
-    }
-
-    pub fn add_faults(&mut self, explained: &ExplainedViolation, thread: Option<&Thread>) {
-        let direct = thread.map(|thread| thread.faults.clone()).filter(|faults| !faults.is_empty());
-        if direct.is_none() && explained.faults.len() > 1 {
-            self.notes.push("Some of the faults may only have changed the timing.".to_owned());
-        }
-        let listed = direct.unwrap_or_else(|| explained.faults.iter().map(|fault| fault.id).collect());
-        for id in listed.into_iter().filter(|id| !explained.needless.contains(id)).take(FAULTS_MAX) {
-            self.fault(id).into_iter().for_each(|fault| self.add_fault(Rank::Essential, fault));
+    /// Adds each fault, and what has followed it at the nodes of the steps so far.
+    pub fn add_faults(&mut self, faults: &[&Fault], crashed: Option<&str>) {
+        let involved = BTreeSet::from_iter(self.steps.iter().filter_map(|(_, step)| step.from.clone()));
+        for fault in faults {
+            self.add_fault(Rank::Essential, fault);
+            for node in involved.iter().filter(|node| Some(node.as_str()) != crashed) {
+                self.add_restart(fault, node);
+            }
+            let period = self.aftermath(fault);
+            if let Some((time, node)) = self.records.new_leaders().filter(|(time, _)| period.contains(time)).min() {
+                self.add(Rank::Essential, Fact::Leads { node: node.to_owned() }.at(time));
+            }
         }
     }
 
     fn add_fault(&mut self, rank: Rank, fault: &Fault) {
         let Some(start) = fault.started else { return };
-        let victims =
-            Vec::from_iter(fault.nodes.iter().map(|node| self.who(node, start.saturating_sub(1)).to_string()));
-        let effect = match fault.links_cut.is_empty() && fault.links.is_empty() {
-            true => (victims != fault.nodes && fault.evidence.effect == Effect::Installed)
-                .then(|| on_nodes(fault, &listed(&victims))),
-            false => (!fault.links_cut.is_empty()).then(|| deed(self.records, fault, None)),
+        let victims = victims(fault);
+        let labels = Vec::from_iter(victims.iter().map(|node| self.who(node, start.saturating_sub(1)).to_string()));
+        let effect = if !fault.links_cut.is_empty() {
+            Some(deed(self.records, fault, None))
+        } else if fault.links.is_empty() && labels != fault.nodes && fault.evidence.effect == Effect::Installed {
+            // The name of the fault has the nodes that it was aimed at, without their roles.
+            Some(on_nodes(fault, &listed(&labels)))
+        } else {
+            None
         };
         let name = if self.shown_triggers.contains(&fault.id) { short_name(fault) } else { named(fault) };
-        let until = Some(fault.healed.unwrap_or(u64::MAX)).filter(|end| end.saturating_sub(start) > MOMENT);
+        let end = fault.healed.unwrap_or(u64::MAX);
+        let until = (end.saturating_sub(start) > MOMENT).then_some(end);
         self.add(rank, Fact::Fault { id: fault.id, name, effect, until }.at(start));
     }
 
-    /// Adds the first restart or new leader that follows each fault, and the last start of a node that has crashed.
-    pub fn add_states(&mut self, explained: &ExplainedViolation) {
-        let records = self.records;
-        let faults = Vec::from_iter(self.steps.iter().filter_map(|(_, step)| self.fault(step.fault?)));
-        let involved = BTreeSet::from_iter(self.steps.iter().filter_map(|(_, step)| step.from.clone()));
-        let crashed = explained.node.as_ref().filter(|node| node.has_ended).map(|node| node.name.as_str());
-        for fault in faults {
-            let start = fault.started.unwrap_or(0);
-            let period = start..=fault.healed.unwrap_or(self.end).saturating_add(records.recently());
-            for life in records.lives.iter().filter(|life| involved.contains(&life.node)) {
-                let Some(&(down, up)) = life.down.iter().find(|(down, _)| period.contains(down)) else { continue };
-                // After a further fault, the end of a node says nothing about this one.
-                let is_next =
-                    !records.faults.iter().filter_map(|it| it.started).any(|other| start < other && other <= down);
-                match records.killer(&life.node, down) {
-                    None if is_next && crashed != Some(&life.node) => {
-                        self.add(Rank::Useful, Fact::Down { who: self.who(&life.node, down) }.at(down))
-                    }
-                    Some(killer) if killer.id == fault.id && !self.run.is_one_machine() => {
-                        self.add(Rank::Minor, Fact::Started { who: Who::named(&life.node) }.at(up));
-                    }
-                    _ => {}
-                }
+    /// Returns the time from the start of a fault until the cluster should have recovered from it.
+    fn aftermath(&self, fault: &Fault) -> std::ops::RangeInclusive<u64> {
+        fault.started.unwrap_or(0)..=fault.healed.unwrap_or(self.end).saturating_add(self.records.recently())
+    }
+
+    /// Adds that a node has ended by itself after a fault, or has started again after that fault had ended it.
+    fn add_restart(&mut self, fault: &Fault, node: &str) {
+        let (records, period) = (self.records, self.aftermath(fault));
+        let Some(&(down, up)) = records.life(node).down.iter().find(|(down, _)| period.contains(down)) else { return };
+        // After a further fault, the end of a node says nothing about this one.
+        let is_next = records.effective((0, down)).all(|other| other.started <= fault.started);
+        match records.killer(node, down) {
+            None if is_next => {
+                self.add_last_line(Rank::Useful, node, (*period.start(), down));
+                self.add(Rank::Useful, Fact::Down { who: self.who(node, down) }.at(down));
             }
-            if let Some((time, node)) = records.new_leaders().filter(|(time, _)| period.contains(time)).min() {
-                self.add(Rank::Essential, Fact::Leads { node: node.to_owned() }.at(time));
+            Some(killer) if killer.id == fault.id && !self.run.is_one_machine() => {
+                self.add(Rank::Minor, Fact::Started { who: Who::named(node) }.at(up));
             }
+            _ => {}
         }
-        if let Some(node) = crashed
-            && let Some(start) = records.life(node).restarts((0, self.end)).pop()
-        {
-            self.steps.retain(|(_, step)| (step.kind, step.time, step.fault) != (Kind::Context, start, None));
+    }
+
+    /// Adds the last start of a node that has crashed, and its last line unless that is the failure's own message.
+    pub fn add_crash(&mut self, node: &str, has_message: bool) {
+        if let Some(start) = self.records.life(node).restarts((0, self.end)).pop() {
             self.add(Rank::Essential, Fact::Started { who: Who::named(node) }.at(start));
         }
+        if !has_message {
+            self.add_last_line(Rank::Essential, node, (0, self.end));
+        }
     }
 
-    /// Adds the first new kinds of lines that the nodes have printed after each fault, or after the restart that ends it. They
-    /// show how the system has reacted. The last line of a crashed node counts, too.
-    pub fn add_output(&mut self, explained: &ExplainedViolation) {
-        let mut lines = Output::around(self.run, self.end).lines;
-        lines.retain(|line| {
-            line.time <= self.end && !line.text.starts_with(char::is_whitespace) && !line.text.ends_with(':')
-        });
-        let faults = Vec::from_iter(self.steps.iter().filter_map(|(_, step)| self.fault(step.fault?)));
-        let is_involved = |node: &str| {
-            self.steps.iter().any(|(_, step)| [&step.from, &step.to].iter().any(|it| it.as_deref() == Some(node)))
-        };
+    fn add_last_line(&mut self, rank: Rank, node: &str, (start, end): (u64, u64)) {
+        let lines = Output::around(self.run, end).lines;
+        if let Some(line) = lines.iter().rfind(|line| is_told(line, node) && (start..=end).contains(&line.time)) {
+            self.add_line(rank, line);
+        }
+    }
+
+    /// Adds the first new kinds of lines that the failing node has printed after each fault that has hit it.
+    pub fn add_reactions(&mut self, faults: &[&Fault], node: &str) {
+        let lines = Output::around(self.run, self.end).lines;
         let mut kinds = BTreeSet::new();
-        let new = Vec::from_iter(lines.iter().filter(|line| kinds.insert((&line.node, masked(&line.text)))));
-        let mut chosen = Vec::new();
-        for fault in faults {
-            let end = fault.healed.unwrap_or(self.end);
-            // A line after the start of a later fault may be a reaction to that one.
-            let later = self.run.faults.iter().filter_map(|other| other.started).filter(|start| *start > end);
-            let period = fault.started.unwrap_or(0)..=later.fold(end.saturating_add(self.records.recently()), u64::min);
-            let reactions = new
-                .iter()
-                .filter(|line| period.contains(&line.time) && (is_involved(&line.node) || hits(fault, &line.node)));
-            chosen.extend([Rank::Essential, Rank::Minor].into_iter().zip(reactions.copied()));
-            let restarted = lines
-                .iter()
-                .filter(|line| period.contains(&line.time) && kills(fault, &line.node) && !self.run.is_one_machine());
-            chosen.extend(restarted.take(LINES_MAX).map(|line| (Rank::Minor, line)));
-        }
-        let crashed = explained.node.as_ref().filter(|node| node.has_ended && explained.said.is_empty());
-        chosen.extend(
-            crashed
-                .and_then(|node| lines.iter().rfind(|line| line.node == node.name))
-                .map(|line| (Rank::Essential, line)),
-        );
-        for (rank, line) in chosen {
-            self.add(
-                rank,
-                Fact::Printed { who: self.who(&line.node, line.time), line: Some(line.text.clone()) }.at(line.time),
-            );
+        let new = Vec::from_iter(lines.iter().filter(|line| is_told(line, node) && kinds.insert(masked(&line.text))));
+        // After a restart, the first lines only say that the node is starting.
+        for fault in faults.iter().filter(|fault| hits(fault, node) && !kills(fault, node)) {
+            let period = self.aftermath(fault);
+            for line in new.iter().filter(|line| period.contains(&line.time)).take(REACTIONS_MAX) {
+                self.add_line(Rank::Minor, line);
+            }
         }
     }
 
-    /// Says how a value could be followed. `clues` are those of a failure whose message the user can change.
-    pub fn add_advice(&mut self, timeline: Option<&Paths>, clues: Option<&[Clue]>) {
-        if self.subject.is_some() || self.run.is_one_machine() && clues.is_none() {
-            return;
-        }
-        if let Some(timeline) = timeline {
-            self.notes.extend(timeline.paths.iter().take(1).flat_map(|it| &it.notes).chain(&timeline.notes).cloned());
-        }
-        let is_deterministic = self.run.test.as_ref().is_some_and(|test| test.deterministic);
-        let distinct = clues.into_iter().flatten().find(|clue| !clue.is_ambiguous());
-        let awaits_replay = timeline.is_none() && (distinct.is_some() || !self.run.is_one_machine());
-        self.notes.push(match (clues, distinct) {
-            _ if !is_deterministic => {
-                "To follow the data through messages and files, run the test with --deterministic.".to_owned()
-            }
-            _ if awaits_replay => {
-                "`explain` replays the run, and adds its messages or files to these steps.".to_owned()
-            }
-            (None, _) => return,
-            (_, Some(clue)) => format!(
-                "`{clue}` was not seen in the examined messages or in the writes of a node. An ID can only be \
-                 followed where it is sent or stored as plain text."
-            ),
-            (Some([clue, ..]), None) => {
-                format!("The number of `{clue}` was not recognised in the data. Use an ID such as `job-17`.")
-            }
-            (Some([]), None) => "The failure names no ID that `explain` can follow. Print one with a digit or in \
-                                 quotes, such as `job-17`."
-                .to_owned(),
-        });
-        self.has_advice = clues.is_some();
+    fn add_line(&mut self, rank: Rank, line: &Happening) {
+        let fact = Fact::Printed { who: self.who(&line.node, line.time), line: Some(line.text.clone()) };
+        self.add(rank, fact.at(line.time));
     }
 
+    /// Returns `None` if there is no step beside the failure.
     pub fn finish(mut self, failure: &str) -> Option<Story> {
-        if self.steps.is_empty() && !self.has_advice {
+        if self.steps.is_empty() {
             return None;
         }
         self.steps.sort_by_key(|(rank, _)| *rank);
@@ -355,7 +303,8 @@ impl<'a> Draft<'a> {
             self.notes.push(format!("{left_out} left out; `explain --verbose` shows more."));
         }
         let mut steps = Vec::from_iter(self.steps.into_iter().take(kept).map(|(_, step)| step));
-        steps.sort_by_key(|step| step.time);
+        // A node goes down at the moment of its fault, and never before it.
+        steps.sort_by_key(|step| (step.time, step.kind == Kind::Context && step.fault.is_none()));
         // The other kinds end with the words of a program.
         for step in steps.iter_mut().filter(|step| ![Kind::Print, Kind::Outcome].contains(&step.kind)) {
             step.text = self.run.labels.apply(&step.text);
@@ -363,6 +312,11 @@ impl<'a> Draft<'a> {
         steps.push(Fact::Failure { text: self.run.labels.apply(failure) }.at(self.end));
         Some(Story { subject: self.subject, steps, notes: self.notes })
     }
+}
+
+/// An indented line, or one that ends with a colon, says little without its neighbours.
+fn is_told(line: &Happening, node: &str) -> bool {
+    line.node == node && !line.text.starts_with(char::is_whitespace) && !line.text.ends_with(':')
 }
 
 /// Returns the first item of a witness, and its last ones.

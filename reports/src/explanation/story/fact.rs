@@ -48,7 +48,7 @@ impl fmt::Display for Who {
 }
 
 /// Whether the receiver of a message has read it. Times are in ns.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Delivery {
     /// It was read at once, or nothing else is known.
     Usual,
@@ -62,7 +62,7 @@ pub enum Delivery {
     Unread(Obstacle),
 }
 
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Obstacle {
     Cut,
     Paused,
@@ -234,9 +234,8 @@ impl Fact {
             }
             Fact::Read { who, .. } => (Kind::Read, Some(&who.name), None),
             Fact::Printed { who, .. } | Fact::Reported { who, .. } => (Kind::Print, Some(&who.name), None),
-            Fact::Ended { node, outcome, .. } => {
-                to_client(Kind::Outcome, node.as_deref().filter(|_| *outcome == Outcome::Ok))
-            }
+            Fact::Ended { node, outcome: Outcome::Ok, .. } => to_client(Kind::Outcome, node.as_deref()),
+            Fact::Ended { .. } => to_client(Kind::Outcome, None),
             Fact::Answered { node, .. } => to_client(Kind::Answer, node.as_deref()),
             Fact::Operation { who, .. } => to_client(Kind::Answer, who.as_ref().map(|who| who.name.as_str())),
             Fact::Acknowledged { .. } => (Kind::Outcome, None, None),

@@ -2,7 +2,7 @@
 
 use super::Story;
 use crate::{
-    explanation::{Crash, Path, PathStep, Paths, text::row},
+    explanation::{Crash, Path, PathStep, Paths, path::FaultMessages, text::row},
     text::{at, at_exactly, clip},
     wrap::{COLUMNS, wrap},
 };
@@ -61,8 +61,10 @@ impl Paths {
     pub(in crate::explanation) fn lines(&self) -> Vec<String> {
         let whole = |heading: String, path: &Path| list(&heading, &path.steps, &path.notes, Style::Detailed);
         let paths = self.paths.iter().flat_map(|path| whole(format!("the path of `{}`", path.title), path));
-        let exchanges =
-            self.exchanges.iter().flat_map(|it| whole(format!("the messages around {}", it.path.title), &it.path));
+        let exchanges = self
+            .exchanges
+            .iter()
+            .flat_map(|FaultMessages { path, .. }| whole(format!("the messages around {}", path.title), path));
         paths.chain(note(&self.notes)).chain(exchanges).collect()
     }
 }
