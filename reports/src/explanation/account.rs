@@ -2,8 +2,7 @@
 
 use super::{
     answer::Answer,
-    data::{is_final, is_same, seen, times, writers, written},
-    duplicate::{self, Duplicate},
+    data::is_final,
     missing::{self, Missing},
     observation::Observation,
     records::Records,
@@ -39,7 +38,7 @@ impl<'a> Account<'a> {
                 let answer = operations.last().and_then(|dump| Answer::of(records, dump));
                 Some(Account { answer, period: all_before, observations: Vec::new() })
             }
-            Witness::Operations { operations, context, .. } => of_operations(records, violation, operations, context),
+            Witness::Operations { operations, .. } => of_operations(records, violation, operations),
             Witness::Nodes { events } => of_protocol(records, events, violation.time),
             Witness::None => None,
         };
@@ -61,13 +60,7 @@ impl<'a> Account<'a> {
         let mut nodes = Vec::from_iter(nodes.iter().flatten().copied());
         nodes.dedup();
         for node in nodes {
-            self.observations.extend(Observation::of_restart(records, node, period));
-        }
-        if let Some(Answer { node: Some(node), end, .. }) = self.answer
-            && let Some(time) = records.new_leadership(node, period.0, end)
-            && records.last_leader(time).is_some_and(|(former, _)| former != node)
-        {
-            self.observations.push(Observation::NewLeader { node, time });
+            self.observations.extend(Observation::of_restarts(records, node, period));
         }
         if self.observations.iter().all(|observation| observation.fault().is_none()) {
             self.observations.extend(Observation::of_period(records, period));
@@ -80,27 +73,18 @@ fn of_operations<'a>(
     records: &Records<'a>,
     violation: &Violation,
     operations: &'a [WitnessOperation],
-    context: &'a [WitnessOperation],
 ) -> Option<Account<'a>> {
     // The answer that shows the violation comes first, and then the others, the latest first.
     let mut ended = Vec::from_iter(operations.iter().filter(|operation| operation.end.is_some()));
     ended.sort_by_key(|operation| (operation.end != violation.time, Reverse(operation.end)));
     let (last, others) = ended.split_first()?;
-    let missing = missing::find(records, violation, operations, last);
-    if let Some(duplicate) = duplicate::find(records, violation, last, missing.is_some()) {
-        return Some(of_duplicate(records, duplicate));
-    }
-    let denied = denied_write(records, last, context);
-    if let (Some(missing), None) = (missing, &denied) {
+    if let Some(missing) = missing::find(records, violation, operations, last) {
         return Some(of_missing(records, missing));
     }
 
     let answer = Answer::of(records, last)?;
     let period = (since(records, violation, operations, last), answer.end);
     let mut account = Account { answer: Some(answer.clone()), period: Some(period), observations: Vec::new() };
-    if let Some(denied) = denied {
-        account.add(records, &denied, Observation::TookEffect(denied.clone()));
-    }
     for other in others.iter().take(ANSWERS_MAX).rev().filter_map(|other| Answer::of(records, other)) {
         if Observation::of_node(records, &other).iter().any(Observation::is_unusual) {
             account.add(records, &other, Observation::Answered(other.clone()));
@@ -115,7 +99,8 @@ fn of_operations<'a>(
     Some(account)
 }
 
-fn of_missing<'a>(records: &Records<'a>, Missing { known, missed, last_seen, fate, .. }: Missing<'a>) -> Account<'a> {
+fn of_missing<'a>(records: &Records<'a>, missing: Missing<'a>) -> Account<'a> {
+    let Missing { known, missed, last_seen, again, .. } = missing;
     let end = missed.as_ref().map_or(u64::MAX, |missed| missed.end);
     let answer = Some(missed.clone().unwrap_or_else(|| known.clone()));
     let mut account = Account { answer, period: Some((known.start, end)), observations: Vec::new() };
@@ -126,22 +111,8 @@ fn of_missing<'a>(records: &Records<'a>, Missing { known, missed, last_seen, fat
     }
     let reader = missed.and_then(|missed| missed.node);
     let mut account = account.add_period(records, &[known.node, reader], (last_seen, end));
-    account.observations.extend(fate.map(Observation::Later));
+    account.observations.extend(again.map(Observation::ShownAgain));
     account
-}
-
-fn of_duplicate<'a>(
-    records: &Records<'a>,
-    Duplicate { read, element, add, right_until }: Duplicate<'a>,
-) -> Account<'a> {
-    let added = match (add.outcome, add.end_time) {
-        (Outcome::Ok, Some(end)) => end,
-        _ => add.call_time,
-    };
-    let period = Some((add.call_time, read.end));
-    let observations = vec![Observation::ReturnedTwice { read: read.clone(), element, added }];
-    let account = Account { answer: Some(read.clone()), period, observations };
-    account.add_period(records, &[read.node], (right_until, read.end))
 }
 
 /// The violation was complete with one step of the protocol.
@@ -178,36 +149,8 @@ fn since(records: &Records, violation: &Violation, operations: &[WitnessOperatio
     if let ([_], Some(read)) = (operations, records.operation(last)) {
         let is_same_request = |other: &&Operation| other.f == read.f && other.input == read.input;
         let is_before = |other: &&Operation| other.outcome == Outcome::Ok && other.end_time < Some(read.call_time);
-        if let Some(previous) = records.operations.iter().filter(is_before).rfind(is_same_request) {
-            return previous.call_time;
-        }
+        let previous = records.operations.iter().filter(is_before).rfind(is_same_request);
+        return previous.map_or(0, |previous| previous.call_time);
     }
     operations.iter().map(|operation| operation.start).min().unwrap_or(last.start)
-}
-
-/// Returns the failed operation among `context` whose value `last` saw, although no other operation wrote it.
-fn denied_write<'a>(
-    records: &Records<'a>,
-    last: &WitnessOperation,
-    context: &'a [WitnessOperation],
-) -> Option<Answer<'a>> {
-    let seen = seen(records.operation(last)?);
-    let took_effect = |operation: &Operation| {
-        written(operation).iter().any(|item| {
-            let shows = |value| is_same(value, item.value) || times(value, item.value) > 0;
-            seen.iter().any(|(key, value)| *key == item.key && shows(value))
-                && writers(records.operations, item.key, item.value).is_empty()
-        })
-    };
-    let is_denied = |witness: &&WitnessOperation| match records.operation(witness) {
-        Some(operation) => {
-            operation.outcome == Outcome::Fail && Some(witness.start) <= last.end && took_effect(operation)
-        }
-        None => false,
-    };
-    match Vec::from_iter(context.iter().filter(is_denied))[..] {
-        [denied] => Answer::of(records, denied),
-        // Of several attempts with one value, any may have been the one.
-        _ => None,
-    }
 }

@@ -1,7 +1,7 @@
 //! The restarts, disk faults and file operations of one node before a violation.
 //!
 //! - `incident`: the restarts and disk faults of a node, with its output.
-//! - `context`: the failed call or the last step of an incident, in a few sentences.
+//! - `context`: what an incident has lost, in a few sentences.
 //! - `replays`: the lost changes that replays have found.
 //! - `step`: the file operations and acknowledgements before an incident.
 //! - `source`: the source lines of these operations.
@@ -40,7 +40,7 @@ pub struct Crash {
     pub replays: Option<Replays>,
     /// Sentences that say how to get what is missing.
     pub hints: Vec<String>,
-    /// Sentences about the incident in focus, if its fault is a step of the story.
+    /// Sentences about the incident in focus, if any of its lost changes may matter.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) context: Option<String>,
     #[serde(skip)]
@@ -151,7 +151,7 @@ impl Crash {
             hints.push(format!("With only these changes lost, a replay has this violation: {}.", proof.summary));
         }
         let said = basis.accusation.map_or("", |accusation| &accusation.origin.said);
-        let context = node.context(incident, tie, &steps, said);
+        let context = (tie == Tie::Loss).then(|| node.context(incident, said));
         Some(Crash { node: node.node.to_owned(), incidents, focus, steps, replays, hints, context, tie })
     }
 }

@@ -9,7 +9,7 @@
 //! 7. What is still unknown.
 
 use super::{
-    Crash, ExplainedViolation, Paths, Race, Records, Story,
+    Clue, Crash, ExplainedViolation, Paths, Race, Records, Story,
     account::Account,
     crash::{self, Replays, Tie},
     decisive_outage,
@@ -20,6 +20,7 @@ use super::{
     violation,
 };
 use crate::run::Run;
+use serde::Serialize;
 use whitewater_engine::runner::PROCESS_LIVENESS;
 use whitewater_model::{
     checker::{Results, Violation},
@@ -27,21 +28,31 @@ use whitewater_model::{
 };
 use whitewater_search::shrink::NeededFaults;
 
-/// All that an explanation has about a violation.
-pub struct Failure {
-    pub violation: ExplainedViolation,
+/// All that an explanation has beside the violation itself.
+#[derive(Clone, Debug, Default, Serialize)]
+pub struct Known {
+    /// The restarts and disk faults before the violation, if there were any.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub crash: Option<Crash>,
+    /// The pauses of threads before the violation, if there were any.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub race: Option<Race>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub timeline: Option<Paths>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub story: Option<Story>,
-    pub needed: Option<NeededFaults>,
-    pub losses: Option<Replays>,
-    /// The sentences with which a checker has proved it. A program has its own words.
-    pub argument: Vec<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unknown: Vec<Unknown>,
+    #[serde(skip)]
+    pub needed: Option<NeededFaults>,
+    #[serde(skip)]
+    pub losses: Option<Replays>,
+    /// The sentences with which a checker has proved the violation. A program has its own words.
+    #[serde(skip)]
+    pub argument: Vec<String>,
     /// The questions for which no replay has been made, and those for which the time has ended, too.
-    pub unasked: OpenQuestions,
-    pub unanswered: OpenQuestions,
+    #[serde(skip)]
+    pub open: [OpenQuestions; 2],
 }
 
 /// The results of the first four steps.
@@ -57,62 +68,65 @@ pub struct Basis<'a> {
     pub explained: &'a ExplainedViolation,
 }
 
-impl Failure {
-    pub fn of(run: &Run, records: &Records, results: &Results, checker: &str, violation: &Violation) -> Failure {
-        let evidence = Evidence::read(&run.dir, results);
-        let accusation = evidence.find(checker, violation);
-        let outage = decisive_outage(run, results, Some(violation));
-        let replayed = Replayed::read(run, violation, accusation);
+pub fn explain(
+    run: &Run,
+    records: &Records,
+    results: &Results,
+    checker: &str,
+    violation: &Violation,
+) -> (ExplainedViolation, Known) {
+    let evidence = Evidence::read(&run.dir, results);
+    let accusation = evidence.find(checker, violation);
+    let outage = decisive_outage(run, results, Some(violation));
+    let replayed = Replayed::read(run, violation, accusation);
 
-        let origin = accusation.and_then(|accusation| accusation.origin.node.as_deref());
-        let account = Account::of(records, checker, violation, origin);
+    let origin = accusation.and_then(|accusation| accusation.origin.node.as_deref());
+    let account = Account::of(records, checker, violation, origin);
 
-        let traced = traced_faults(records, violation, origin, &replayed);
-        let mut relevance = Relevance::of(records, &account, outage, &traced, replayed.faults.as_ref());
-        if let Some(fault) = crash::fault_of_suspect(run, records, &replayed, violation) {
-            relevance.add_proved(fault);
-        }
-        let timeline = replayed.timeline.clone().map(|timeline| timeline.with_only(&relevance));
-
-        let mut explained = ExplainedViolation::of(records, (checker, violation), &account, &relevance, outage);
-        if let Some(accusation) = accusation {
-            explained.said = violation::said(&accusation.origin, violation);
-        }
-        if let Some(node) = &mut explained.node {
-            node.role = run.labels.role(&node.name).map(str::to_owned);
-        }
-
-        let basis = Basis {
-            run,
-            records,
-            violation,
-            accusation,
-            replayed: &replayed,
-            relevance: &relevance,
-            timeline: timeline.as_ref(),
-            explained: &explained,
-        };
-        let losses = Replays::of(&basis);
-        let crash = Crash::of(&basis, losses.clone());
-        let race = Race::of(run, violation);
-        let story = Story::of_violation(&basis, crash.as_ref());
-        let unasked = basis.open_questions(race.as_ref(), false);
-        let unanswered = basis.open_questions(race.as_ref(), true);
-        let has_argument = !explained.is_case() && accusation.is_none_or(|accusation| !accusation.is_of_program());
-        Failure {
-            argument: if has_argument { violation.explanation.clone() } else { Vec::new() },
-            unknown: basis.unknown(&unasked, &unanswered, crash.as_ref(), losses.as_ref(), race.is_some()),
-            timeline,
-            needed: replayed.faults,
-            violation: explained,
-            crash,
-            race,
-            story,
-            losses,
-            unasked,
-            unanswered,
-        }
+    let traced = traced_faults(records, violation, origin, &replayed);
+    let mut relevance = Relevance::of(records, &account, outage, &traced, replayed.faults.as_ref());
+    if let Some(fault) = crash::fault_of_suspect(run, records, &replayed, violation) {
+        relevance.add_proved(fault);
     }
+    let timeline = replayed.timeline.clone().map(|timeline| timeline.with_only(&relevance));
+
+    let mut explained = ExplainedViolation::of(records, (checker, violation), &account, &relevance, outage);
+    if let Some(accusation) = accusation {
+        explained.said = violation::said(&accusation.origin, violation);
+    }
+    if let Some(node) = &mut explained.node {
+        node.role = run.labels.role(&node.name).map(str::to_owned);
+    }
+
+    let basis = Basis {
+        run,
+        records,
+        violation,
+        accusation,
+        replayed: &replayed,
+        relevance: &relevance,
+        timeline: timeline.as_ref(),
+        explained: &explained,
+    };
+    let losses = Replays::of(&basis);
+    let crash = Crash::of(&basis, losses.clone());
+    let race = Race::of(run, violation);
+    let story = Story::of_violation(&basis, crash.as_ref());
+    let unasked = basis.open_questions(race.as_ref(), false);
+    let unanswered = basis.open_questions(race.as_ref(), true);
+    let has_argument = !explained.is_case() && accusation.is_none_or(|accusation| !accusation.is_of_program());
+    let known = Known {
+        argument: if has_argument { violation.explanation.clone() } else { Vec::new() },
+        unknown: basis.unknown(&unasked, &unanswered, crash.as_ref(), losses.as_ref(), race.is_some()),
+        timeline,
+        needed: replayed.faults,
+        crash,
+        race,
+        story,
+        losses,
+        open: [unasked, unanswered],
+    };
+    (explained, known)
 }
 
 /// Returns the faults that have hit what a timeline has followed, and the last one that has hit a node before it crashed.
@@ -201,7 +215,8 @@ impl Basis<'_> {
         let is_followed = self.timeline.is_some_and(Paths::has_subject);
         let has_file = crash.is_some_and(|crash| crash.tie <= Tie::Call);
         if is_check && !has_file && !is_followed {
-            unknown.push(Unknown::NoId);
+            let has_clue = self.accusation.is_some_and(|failure| !Clue::of_failure(failure, self.violation).is_empty());
+            unknown.push(if has_clue && self.timeline.is_none() { Unknown::NotReplayed } else { Unknown::NoId });
         }
         unknown
     }

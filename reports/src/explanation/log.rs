@@ -30,10 +30,6 @@ pub struct LogPosition {
     pub time: u64,
     pub commit: u64,
     pub last: Entry,
-    /// Whether the node started at this time.
-    pub is_start: bool,
-    /// Whether the node removed entries at this time.
-    pub is_removal: bool,
 }
 
 /// The positions of a node's log over time.
@@ -64,8 +60,6 @@ impl NodeLog {
             if position.time > until {
                 break;
             }
-            position.is_start = matches!(kind, TraceEventKind::Start { .. });
-            position.is_removal = matches!(kind, TraceEventKind::Truncate { .. });
             if position.advance(kind, &mut terms) {
                 log.add(position, moments);
             }
@@ -73,13 +67,11 @@ impl NodeLog {
         log
     }
 
-    /// Adds a position. Of those between two moments, only the last one is needed, and each start.
+    /// Adds a position. Of those between two moments, only the last one is needed.
     fn add(&mut self, position: LogPosition, moments: &[u64]) {
         let next = |time: u64| moments.partition_point(|moment| *moment < time);
         match self.positions.last_mut() {
-            Some(last) if !last.is_start && !position.is_start && next(last.time) == next(position.time) => {
-                *last = position;
-            }
+            Some(last) if next(last.time) == next(position.time) => *last = position,
             _ => self.positions.push(position),
         }
     }

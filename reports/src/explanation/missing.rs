@@ -2,7 +2,7 @@
 
 use super::{
     answer::Answer,
-    data::{Item, Kind, is_about, is_final, is_same, may_delete, seen, seen_at, times, writers, written},
+    data::{Item, Kind, is_about, is_same, may_delete, seen, seen_at, times, writers, written},
     records::Records,
 };
 use crate::text::plain;
@@ -27,21 +27,10 @@ pub struct Missing<'a> {
     pub missed: Option<Answer<'a>>,
     /// The last time before that at which it was there. If each node answers from its own data, only the reader counts.
     pub last_seen: u64,
-    /// `None` if the history does not tell, for example because the register was written again.
-    pub fate: Option<Fate>,
+    /// The first later read that has it.
+    pub again: Option<Answer<'a>>,
     /// The value or the element, if it is known.
     pub value: Option<&'a Value>,
-}
-
-/// The later state of a missing write.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Fate {
-    /// A read showed it again at this time, so the answer without it was only old.
-    Back(u64),
-    /// No later read shows it.
-    Lost,
-    /// The last read, at this time, lacks it too.
-    Gone(u64),
 }
 
 /// The state of an item in an answer.
@@ -107,7 +96,7 @@ pub fn find<'a>(
         (unjudged?, Answer::of(records, last))
     };
     let known = Answer::of(records, known)?;
-    Some(Missing { last_seen: known.end, known, fate: missed.is_some().then_some(Fate::Lost), missed, value: None })
+    Some(Missing { last_seen: known.end, known, missed, again: None, value: None })
 }
 
 /// Returns the items that an earlier operation saw at the keys of a read. Of a collection, it is one that the read lacks.
@@ -259,53 +248,16 @@ impl<'a> Subject<'a> {
             missed = Answer::of_history(records, first, without)?;
         }
 
-        let after = Vec::from_iter(views.iter().copied().filter(|(read, _)| Some(read.call_time) > last.end));
-        let is_shown = views.iter().any(|(read, view)| *view == View::Shows && read.call_time > missed.start);
-        let fate = match (self.time_back(records, violation, last, &after), after.last()) {
-            (Some(time), _) => Some(Fate::Back(time)),
-            _ if violation.is_loss() && !is_shown => Some(Fate::Lost),
-            (_, Some((read, View::Lacks))) => read.end_time.map(Fate::Gone),
+        // Another write of a register may have had the same value, and a count may have grown since.
+        let is_unique = self.item.kind == Kind::Element || (self.item.kind == Kind::Value && self.writers().len() == 1);
+        let again = match views.iter().find(|(read, view)| *view == View::Shows && read.call_time > missed.end) {
+            Some((read, _)) if is_unique => Answer::of_history(records, read, String::new()),
             _ => None,
         };
-        Some(Missing { known, missed: Some(missed), last_seen, fate, value: Some(self.item.value) })
+        Some(Missing { known, missed: Some(missed), last_seen, again, value: Some(self.item.value) })
     }
 
-    /// Returns the end of the first of the reads `after` the answer `last` which shows that the item was not lost.
-    fn time_back(
-        &self,
-        records: &Records<'a>,
-        violation: &Violation,
-        last: &'a WitnessOperation,
-        after: &[(&'a Operation, View)],
-    ) -> Option<u64> {
-        let reader = records.answered_by(last);
-        let is_of_reader = |read: &'a Operation| reader.is_some() && records.node_of(read) == reader;
-        let final_reads = [after.last(), after.iter().rfind(|(read, _)| is_of_reader(read))];
-        if final_reads.into_iter().flatten().any(|(_, view)| *view == View::Lacks) {
-            return None;
-        }
-        // A node that is cut off, or a second leader, may still have a write that the others have lost.
-        let speaks_for_all = |read: &'a Operation| {
-            let period = (read.call_time, read.end_time.unwrap_or(u64::MAX));
-            let nodes = records.node_of(read).zip(reader);
-            let is_second = nodes.is_some_and(|(node, reader)| records.leads_beside(node, reader, period));
-            !is_final(violation) && !is_second && records.in_force(period).all(|fault| fault.links_cut.is_empty())
-        };
-        let mut proofs = after.iter().filter(|(read, view)| *view != View::Lacks && self.is_older(read, last.start));
-        proofs.find(|(read, _)| is_of_reader(read) || speaks_for_all(read))?.0.end_time
-    }
-
-    /// Returns whether what a read saw was written before this time. A later value says nothing about the item.
-    fn is_older(&self, read: &Operation, time: u64) -> bool {
-        match self.item.kind {
-            Kind::Count => false,
-            Kind::Element => true,
-            Kind::Value => {
-                let writers = seen_at(read, self.item.key).and_then(|value| self.values.get(&plain(value)));
-                let mut writers =
-                    writers.into_iter().flatten().filter(|writer| Some(writer.call_time) <= read.end_time);
-                writers.all(|writer| writer.outcome == Outcome::Ok && writer.end_time < Some(time))
-            }
-        }
+    fn writers(&self) -> Vec<&'a Operation> {
+        writers(self.operations, self.item.key, self.item.value)
     }
 }

@@ -7,7 +7,7 @@
 //! - `records`, `log`: the state of a node at a moment, who led, and whom it could reach.
 //! - `data`, `answer`: what an operation wrote and saw, and who answered it.
 //! - `effect`: what a fault did to a node.
-//! - `missing`, `duplicate`: a write that an answer lacks, or has twice.
+//! - `missing`: a write that an answer lacks.
 //! - `observation`, `account`: the facts about the answers of a violation.
 //! - `outage`: who led while nothing succeeded, and what the errors were.
 //!
@@ -29,7 +29,6 @@ mod answer;
 mod certainty;
 mod crash;
 mod data;
-mod duplicate;
 mod effect;
 mod failure;
 mod log;
@@ -65,12 +64,10 @@ pub use unknown::OpenQuestions;
 pub use violation::{ExplainedViolation, moments};
 
 use crate::{ReportError, headline::Headline, run::Run, text::at, verdict::reason_of};
-use crash::Replays;
-use failure::Failure;
+use failure::Known;
 use moment::Moment;
 use serde::Serialize;
 use std::collections::BTreeMap;
-use unknown::Unknown;
 use whitewater_model::{
     checker::{Results, Violation, property::Property},
     exit::Exit,
@@ -81,7 +78,6 @@ use whitewater_model::{
     test::Test,
     verdict::{Evidence, Reason},
 };
-use whitewater_search::shrink::NeededFaults;
 
 /// The property that an outage violates.
 const AVAILABILITY: &str = Property::Availability.name();
@@ -115,29 +111,8 @@ pub struct Explanation {
     pub(crate) labels: NodeLabels,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub violation: Option<ExplainedViolation>,
-    /// The restarts and disk faults before the violation, if there were any.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) crash: Option<Crash>,
-    /// The pauses of threads before the violation, if there were any.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) race: Option<Race>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) timeline: Option<Paths>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) story: Option<Story>,
-    /// Sentences on what is not known about the violation, each with the command that would tell.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    unknown: Vec<Unknown>,
-    #[serde(skip)]
-    argument: Vec<String>,
-    #[serde(skip)]
-    needed: Option<NeededFaults>,
-    #[serde(skip)]
-    losses: Option<Replays>,
-    #[serde(skip)]
-    unasked: OpenQuestions,
-    #[serde(skip)]
-    unanswered: OpenQuestions,
+    #[serde(flatten)]
+    pub(crate) known: Known,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub moment: Option<Moment>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -181,16 +156,7 @@ impl Explanation {
             exit: run.results.as_ref().map_or(Exit::Unknown, Exit::of),
             labels: run.labels.clone(),
             violation: None,
-            crash: None,
-            race: None,
-            story: None,
-            timeline: None,
-            unknown: Vec::new(),
-            argument: Vec::new(),
-            needed: None,
-            losses: None,
-            unasked: OpenQuestions::default(),
-            unanswered: OpenQuestions::default(),
+            known: Known::default(),
             moment: None,
             proof: None,
             certain: None,
@@ -207,38 +173,26 @@ impl Explanation {
         let Some((checker, violation)) = chosen(run, question)? else {
             let outage = decisive_outage(run, results, None);
             let outage = outage.map(|period| with_records(run, &[], |records| Outage::new(records, period)));
-            explanation.timeline = Paths::read(run, None);
+            explanation.known.timeline = Paths::read(run, None);
             let evidence = Evidence::read(&run.dir, results);
             if explanation.exit == Exit::Gate {
-                explanation.story = with_records(run, &[], |records| Story::of_recovery(run, records, &evidence));
+                explanation.known.story = with_records(run, &[], |records| Story::of_recovery(run, records, &evidence));
             }
             explanation.proof = Some(Proof::new(run, results, outage));
             return Ok(explanation);
         };
-        let Failure { violation, crash, race, timeline, story, needed, losses, argument, unknown, unasked, unanswered } =
-            with_records(run, &moments(violation), |records| Failure::of(run, records, results, checker, violation));
-        Ok(Explanation {
-            commands: commands(run, name, &violation),
-            certain: certainty::sentence(run),
-            violation: Some(violation),
-            crash,
-            race,
-            timeline,
-            story,
-            unknown,
-            argument,
-            needed,
-            losses,
-            unasked,
-            unanswered,
-            ..explanation
-        })
+        let (violation, known) = with_records(run, &moments(violation), |records| {
+            failure::explain(run, records, results, checker, violation)
+        });
+        let (commands, certain) = (commands(run, name, &violation), certainty::sentence(run));
+        Ok(Explanation { violation: Some(violation), known, certain, commands, ..explanation })
     }
 
     /// With `has_more_time`, a question whose replays were cut short is open, too.
     #[doc(hidden)]
     pub fn open_questions(&self, has_more_time: bool) -> OpenQuestions {
-        if has_more_time { self.unanswered.clone() } else { self.unasked.clone() }
+        let [unasked, unanswered] = &self.known.open;
+        if has_more_time { unanswered.clone() } else { unasked.clone() }
     }
 }
 

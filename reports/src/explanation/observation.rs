@@ -3,7 +3,6 @@
 use super::{
     answer::Answer,
     effect::{deed, hits},
-    missing::Fate,
     records::Records,
 };
 use crate::{
@@ -12,64 +11,17 @@ use crate::{
 };
 use whitewater_model::history::Fault;
 
-/// Times are in ns since the start of the run.
+/// Times are in ns since the start of the run. One without an answer of its own is about the answer before it.
 pub enum Observation<'a> {
     Answered(Answer<'a>),
-    /// This answer lacks what the one before has told of.
     Lacked(Answer<'a>),
-    /// A queue has never returned what the answer before has put into it.
     NeverReturned,
-    Later(Fate),
-    ReturnedTwice {
-        read: Answer<'a>,
-        element: String,
-        added: u64,
-    },
-    /// The operation was reported as failed, and a read has returned its value.
-    TookEffect(Answer<'a>),
-    // The following ones are about the answer before them.
-    WithoutMajority {
-        node: &'a str,
-        fault: &'a Fault,
-    },
-    SecondLeader {
-        node: &'a str,
-        other: &'a str,
-        since: u64,
-    },
-    Follower {
-        node: &'a str,
-        leader: &'a str,
-    },
-    Behind {
-        node: &'a str,
-        commit: u64,
-        other: &'a str,
-        other_commit: u64,
-    },
-    Uncommitted {
-        node: &'a str,
-    },
-    StartedWithout {
-        node: &'a str,
-        time: u64,
-        fault: Option<&'a Fault>,
-    },
-    Hit {
-        node: &'a str,
-        fault: &'a Fault,
-    },
-    // The following ones are about the time before an answer.
-    Restarted {
-        node: &'a str,
-        time: u64,
-        fault: Option<&'a Fault>,
-        further: u64,
-    },
-    NewLeader {
-        node: &'a str,
-        time: u64,
-    },
+    ShownAgain(Answer<'a>),
+    WithoutMajority { node: &'a str, fault: &'a Fault },
+    SecondLeader { node: &'a str, other: &'a str, since: u64 },
+    Uncommitted { node: &'a str },
+    Hit { node: &'a str, fault: &'a Fault },
+    Restarted { node: &'a str, times: Vec<u64>, fault: Option<&'a Fault> },
     OnlyFault(&'a Fault),
 }
 
@@ -86,21 +38,21 @@ impl<'a> Observation<'a> {
             (_, Some(fault)) => observations.push(Observation::Hit { node, fault }),
             (_, None) => {}
         }
-        observations.extend(role(records, node, answer));
-        if answer.is_update {
-            observations.extend(entry(records, node, answer));
-        } else {
-            observations.extend(lag(records, node, answer));
+        observations.extend(successor(records, node, answer));
+        if let (Some(before), Some(after)) = (records.log(node, answer.start), records.log(node, answer.end))
+            && answer.is_update
+            && (after.commit..after.last.index).contains(&before.last.index)
+        {
+            // Its entry is among those that the node has appended during the request, and none of these is committed.
+            observations.push(Observation::Uncommitted { node });
         }
         observations
     }
 
-    /// Returns the first restart of a node in a period.
-    pub fn of_restart(records: &Records<'a>, node: &'a str, period: (u64, u64)) -> Option<Observation<'a>> {
-        let restarts = records.life(node).restarts(period);
-        let (time, further) = restarts.split_first()?;
-        let fault = records.killer(node, *time);
-        Some(Observation::Restarted { node, time: *time, fault, further: further.len() as u64 })
+    /// Returns the restarts of a node in a period, with the fault before the first one.
+    pub fn of_restarts(records: &Records<'a>, node: &'a str, period: (u64, u64)) -> Option<Observation<'a>> {
+        let times = records.life(node).restarts(period);
+        Some(Observation::Restarted { node, fault: records.killer(node, *times.first()?), times })
     }
 
     /// Returns the fault that had an effect in a period, if there was only one.
@@ -116,7 +68,7 @@ impl<'a> Observation<'a> {
             Observation::WithoutMajority { fault, .. }
             | Observation::Hit { fault, .. }
             | Observation::OnlyFault(fault) => Some(fault),
-            Observation::StartedWithout { fault, .. } | Observation::Restarted { fault, .. } => fault,
+            Observation::Restarted { fault, .. } => fault,
             _ => None,
         }
     }
@@ -125,41 +77,23 @@ impl<'a> Observation<'a> {
     pub fn is_unusual(&self) -> bool {
         matches!(
             self,
-            Observation::TookEffect(_)
-                | Observation::WithoutMajority { .. }
+            Observation::WithoutMajority { .. }
                 | Observation::SecondLeader { .. }
-                | Observation::Behind { .. }
                 | Observation::Uncommitted { .. }
-                | Observation::StartedWithout { .. }
                 | Observation::Restarted { .. }
         )
     }
 
     pub fn sentence(&self, records: &Records) -> String {
-        let after = |fault: &Option<&Fault>| match fault {
-            Some(fault) => format!(", after a fault that {}", deed(records, fault, None)),
-            None => String::new(),
-        };
         match self {
             Observation::Answered(answer) => format!("{answer}."),
             Observation::Lacked(Answer { node: Some(node), end, .. }) => {
                 format!("{node} answered without it at {}.", at(*end))
             }
             Observation::Lacked(Answer { node: None, end, .. }) => format!("An answer at {} lacked it.", at(*end)),
-            Observation::NeverReturned => "It never came out.".to_owned(),
-            Observation::Later(Fate::Back(time)) => {
-                format!("A read at {} shows that it was not lost: the answer was old.", at(*time))
-            }
-            Observation::Later(Fate::Lost) => "No later read shows it.".to_owned(),
-            Observation::Later(Fate::Gone(time)) => format!("The last read, at {}, lacks it too.", at(*time)),
-            Observation::ReturnedTwice { read, element, added } => format!(
-                "{} returned {element} twice at {}. It was added once, at {}.",
-                read.node.unwrap_or("A read"),
-                at(read.end),
-                at(*added)
-            ),
-            Observation::TookEffect(answer) => {
-                format!("{} was reported as failed at {}, but it took effect.", answer.quoted(), at(answer.end))
+            Observation::NeverReturned => "No later answer has it.".to_owned(),
+            Observation::ShownAgain(answer) => {
+                format!("{} had it again at {}.", answer.node.unwrap_or("An answer"), at(answer.end))
             }
             Observation::WithoutMajority { node, fault } => format!(
                 "{node} could not reach a majority of the nodes then, under a fault that {}.",
@@ -168,27 +102,17 @@ impl<'a> Observation<'a> {
             Observation::SecondLeader { node, other, since } => {
                 format!("{node} acted as the leader, although {other} had become the leader by {}.", at(*since))
             }
-            Observation::Follower { node, leader } => format!("{node} was a follower then, and {leader} led."),
-            Observation::Behind { node, commit, other, other_commit } => format!(
-                "The commit index of {node} was {commit}, and that of {other} was {other_commit} before the operation \
-                 began."
-            ),
             Observation::Uncommitted { node } => format!("{node} had not committed it yet."),
-            Observation::StartedWithout { node, time, fault } => {
-                format!("{node} started at {} without it{}.", at(*time), after(fault))
-            }
             Observation::Hit { node, fault } => {
                 format!("That request met a fault that {}.", deed(records, fault, Some(node)))
             }
-            Observation::Restarted { node, time, fault, further: 0 } => {
-                format!("{node} had restarted at {}{}.", at(*time), after(fault))
-            }
-            Observation::Restarted { node, time, fault, further } => {
-                let further = plural(*further, "more time", "more times");
-                format!("{node} had restarted at {}{}, and {further}.", at(*time), after(fault))
-            }
-            Observation::NewLeader { node, time } => {
-                format!("{node} was first seen as the new leader at {}.", at(*time))
+            Observation::Restarted { node, times, fault } => {
+                let mut text = format!("{node} had restarted at {}", at(times[0]));
+                text.extend(fault.map(|fault| format!(", after a fault that {}", deed(records, fault, None))));
+                if times.len() > 1 {
+                    text += &format!(", and {}", plural(times.len() as u64 - 1, "more time", "more times"));
+                }
+                text + "."
             }
             Observation::OnlyFault(fault) => {
                 format!("In that time, there was a fault that {}.", deed(records, fault, None))
@@ -197,54 +121,15 @@ impl<'a> Observation<'a> {
     }
 }
 
-/// Returns the leader that a node followed, or the one that had replaced it.
-fn role<'a>(records: &Records<'a>, node: &'a str, answer: &Answer) -> Option<Observation<'a>> {
-    match records.active_state(node, answer.period())?.role {
-        State::Follower if !answer.is_update => {
-            let (leader, _) = records.leader(answer.end)?;
-            (leader != node).then_some(Observation::Follower { node, leader })
-        }
-        State::Leader => {
-            let own = records.leaderships().filter(|(leader, span)| *leader == node && span.start <= answer.end);
-            let (_, own) = own.last()?;
-            // Without terms, only a node that still leads is known to be the successor.
-            let (other, newer) =
-                if own.term > 0 { records.last_leader(answer.start)? } else { records.leader(answer.start)? };
-            let is_replaced = other != node && (newer.term, newer.start) > (own.term, own.start);
-            is_replaced.then_some(Observation::SecondLeader { node, other, since: newer.start })
-        }
-        _ => None,
-    }
-}
-
-/// Returns the node that knew more entries to be committed before a read began.
-fn lag<'a>(records: &Records<'a>, node: &'a str, answer: &Answer) -> Option<Observation<'a>> {
-    let commit = records.log(node, answer.end)?.commit;
-    let mut ahead = Vec::new();
-    for log in records.logs.iter().filter(|log| log.node != node) {
-        // A node that is cut off may have committed by mistake.
-        if let Some(position) = log.at(answer.start)
-            && position.commit > commit
-            && records.isolating(&log.node, (answer.start, answer.start)).is_none()
-        {
-            ahead.push((position.commit, log.node.as_str()));
-        }
-    }
-    let (other_commit, other) = ahead.into_iter().max()?;
-    Some(Observation::Behind { node, commit, other, other_commit })
-}
-
-/// Returns what became of the entries that a node has appended during an update.
-fn entry<'a>(records: &Records<'a>, node: &'a str, answer: &Answer) -> Option<Observation<'a>> {
-    let log = records.logs.iter().find(|log| log.node == node)?;
-    let (before, after) = (log.at(answer.start)?.last.index, log.at(answer.end)?);
-    if after.last.index <= before {
+/// Returns the leader that had replaced a node which still acted as one.
+fn successor<'a>(records: &Records<'a>, node: &'a str, answer: &Answer) -> Option<Observation<'a>> {
+    if records.active_state(node, answer.period())?.role != State::Leader {
         return None;
     }
-    if after.commit <= before {
-        return Some(Observation::Uncommitted { node });
-    }
-    let mut starts = log.positions.iter().filter(|position| position.is_start && position.time > answer.end);
-    let time = starts.find(|start| start.last.index <= before)?.time;
-    Some(Observation::StartedWithout { node, time, fault: records.killer(node, time) })
+    let (_, own) = records.leaderships().filter(|(leader, span)| *leader == node && span.start <= answer.end).last()?;
+    // Without terms, only a node that still leads is known to be the successor.
+    let (other, newer) =
+        if own.term > 0 { records.last_leader(answer.start)? } else { records.leader(answer.start)? };
+    let is_replaced = other != node && (newer.term, newer.start) > (own.term, own.start);
+    is_replaced.then_some(Observation::SecondLeader { node, other, since: newer.start })
 }

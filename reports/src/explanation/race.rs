@@ -3,7 +3,7 @@
 use super::{crash::Caller, text::row};
 use crate::{
     run::Run,
-    text::{at_exactly, count, duration_of, plural},
+    text::{at_exactly, duration_of, plural},
 };
 use serde::Serialize;
 use std::{collections::BTreeMap, time::Duration};
@@ -84,7 +84,7 @@ impl Race {
             return Some(race);
         }
         let is_located = left <= PAUSES_MAX as u64 || results.faults.iter().any(pauses::has_place);
-        if is_located || results.faults.iter().any(pauses::has_limit) {
+        if is_located {
             let all = results.checkers.values().flat_map(|checker| &checker.violations);
             let seen = all.filter(|other| other.property == violation.property).filter_map(|other| other.time).min();
             race.read_pauses(&shown, results.epoch, seen.unwrap_or(u64::MAX));
@@ -94,32 +94,19 @@ impl Race {
                 " The replays have not found the pauses that matter; `shrink --budget` can look for longer.";
             return Some(race);
         }
-        if !is_located {
+        if is_replay && left == 0 {
+            race.summary += " A replay without pauses has the violation, too.";
+        } else if is_replay {
+            let is_one_place = left > 1 && race.pauses.windows(2).all(|pair| pair[0].place == pair[1].place);
+            let place = if is_one_place && results.faults.iter().any(pauses::has_place) { " at one place" } else { "" };
             race.summary += &format!(
-                " The replay in the run's folder race/run has the violation with only the first {}. The last of them \
-                 follow, but they may only have changed the timing.",
-                count(left)
+                " The replay in the run's folder race/run has the violation, and pauses threads {}{place}. Its last \
+                 pauses follow.",
+                plural(left, "time", "times")
             );
-            return Some(race);
-        }
-        let last = race.pauses.last();
-        if is_replay {
-            let is_one_place = race.pauses.iter().all(|pause| Some(&pause.place) == last.map(|last| &last.place));
-            race.summary += &match left {
-                0 => " A replay without pauses has the violation, too.".to_owned(),
-                _ => format!(
-                    " The replay in the run's folder race/run has the violation, and pauses threads {}{}. Its last pauses follow.",
-                    plural(left, "time", "times"),
-                    if left > 1 && is_one_place && results.faults.iter().any(pauses::has_place) {
-                        " at one place"
-                    } else {
-                        ""
-                    }
-                ),
-            };
         }
         if is_replay && controls.runs > 0 {
-            race.cause = last.and_then(|pause| pause.proof(controls.runs));
+            race.cause = race.pauses.last().and_then(|pause| pause.proof(controls.runs));
         }
         Some(race)
     }

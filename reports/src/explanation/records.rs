@@ -91,14 +91,6 @@ impl<'a> Records<'a> {
         states.find(|state| state.role != State::Down && !state.is_paused)
     }
 
-    /// Returns whether a node acted as a leader in a period in which another one led, too, and not in an earlier term.
-    pub fn leads_beside(&self, node: &str, other: &str, period: (u64, u64)) -> bool {
-        let (Some(own), Some(others)) = (self.active_state(node, period), self.active_state(other, period)) else {
-            return false;
-        };
-        node != other && own.role == State::Leader && others.role == State::Leader && own.term <= others.term
-    }
-
     /// Returns the position of a node's log.
     pub fn log(&self, node: &str, moment: u64) -> Option<&'a LogPosition> {
         self.logs.iter().find(|log| log.node == node)?.at(moment)
@@ -131,19 +123,6 @@ impl<'a> Records<'a> {
         let leaders =
             self.leaderships().filter(|(node, span)| (span.start..=span.end).contains(&moment) && leads(node));
         leaders.max_by_key(|(_, span)| (span.term, span.start))
-    }
-
-    /// Returns when a node was first seen as the leader, if that was after `since` and it led at this moment, or was about
-    /// to report it.
-    pub fn new_leadership(&self, node: &str, since: u64, moment: u64) -> Option<u64> {
-        let lane = self.lane(node)?;
-        let earliest = |span: &Span| {
-            lane.unsure.iter().find(|(_, seen)| *seen == span.start).map_or(span.start, |(asked, _)| *asked)
-        };
-        // The first span only tells when the node was first asked.
-        let mut led = lane.spans.iter().skip(1).filter(|span| span.state == State::Leader && span.start > since);
-        let is_same_process = |span: &Span| self.life(node).restarts((moment, span.start)).is_empty();
-        led.find(|span| (earliest(span)..=span.end).contains(&moment) && is_same_process(span)).map(|span| span.start)
     }
 
     /// Returns an operation of a witness as the history has it.

@@ -37,7 +37,7 @@ impl Explanation {
     /// show, unless a cause is proved.
     pub(crate) fn leading_rows(&self) -> Vec<Row> {
         let mut rows = Vec::new();
-        match &self.losses {
+        match &self.known.losses {
             Some(Replays { cause_text: Some(cause), text, is_of_other: false, .. }) => {
                 return vec![Row::main("cause", cause), Row::new("proof", text)];
             }
@@ -47,10 +47,10 @@ impl Explanation {
             Some(Replays { text, .. }) => rows.push(Row::new("replays", text)),
             None => {}
         }
-        if let Some(proof) = self.race.as_ref().and_then(|race| race.cause.as_ref()) {
+        if let Some(proof) = self.known.race.as_ref().and_then(|race| race.cause.as_ref()) {
             rows.push(Row::main("replays", proof));
         }
-        let timeline = self.timeline.as_ref();
+        let timeline = self.known.timeline.as_ref();
         if let Some(retry) = timeline.and_then(|timeline| timeline.thread.as_ref()?.retry.as_ref()) {
             rows.push(Row::main("context", &retry.to_string()));
         }
@@ -61,7 +61,7 @@ impl Explanation {
             Some(cause) if !has_path => rows.push(Row::new("context", &cause.text)),
             _ => {}
         }
-        if let Some(text) = self.crash.as_ref().and_then(|crash| crash.context.as_ref())
+        if let Some(text) = self.known.crash.as_ref().and_then(|crash| crash.context.as_ref())
             && !timeline.is_some_and(Paths::shows_faults)
         {
             rows.push(Row::new("context", text));
@@ -72,14 +72,15 @@ impl Explanation {
     /// Returns the argument of the checker, unless other rows already say what is wrong with the answer. The page has all of
     /// it in another place.
     pub(super) fn argument_rows(&self) -> Vec<Row> {
-        let is_told =
-            self.leading_rows().iter().any(|row| row.is_main) || self.timeline.as_ref().is_some_and(Paths::has_subject);
+        let is_told = self.leading_rows().iter().any(|row| row.is_main)
+            || self.known.timeline.as_ref().is_some_and(Paths::has_subject);
         if is_told {
             return Vec::new();
         }
-        let mut sentences =
-            Vec::from_iter(self.argument.iter().take(ARGUMENT_MAX).map(|sentence| clip(sentence, SENTENCE_LETTERS)));
-        if self.argument.len() > ARGUMENT_MAX {
+        let mut sentences = Vec::from_iter(
+            self.known.argument.iter().take(ARGUMENT_MAX).map(|sentence| clip(sentence, SENTENCE_LETTERS)),
+        );
+        if self.known.argument.len() > ARGUMENT_MAX {
             sentences.push("The report has the rest.".to_owned());
         }
         Row::all("checker", sentences)
@@ -87,7 +88,7 @@ impl Explanation {
 
     /// Returns the rows that sum up a timeline.
     pub(crate) fn timeline_rows(&self) -> Vec<Row> {
-        match &self.timeline {
+        match &self.known.timeline {
             Some(timeline) => [Row::all("the write", timeline.facts()), Row::all("waits", &timeline.waits)].concat(),
             None => Vec::new(),
         }
@@ -100,12 +101,12 @@ impl Explanation {
         if !sentences.is_empty() {
             rows.push(Row::new("replays", &sentences.join(" ")));
         }
-        rows.extend(Row::all("unknown", &self.unknown));
+        rows.extend(Row::all("unknown", &self.known.unknown));
         rows
     }
 
     fn about_faults(&self) -> Vec<String> {
-        let (Some(violation), Some(needed)) = (&self.violation, &self.needed) else { return Vec::new() };
+        let (Some(violation), Some(needed)) = (&self.violation, &self.known.needed) else { return Vec::new() };
         let mut sentences = Vec::new();
         let count = violation.needless.len() as u64;
         if count > 0 {

@@ -1,8 +1,10 @@
-//! Tests with small records of the nodes n1, n2 and n3, in each of which one cause is planted. Times are in ms.
+//! Tests with small records of the nodes n1, n2 and n3, in each of which one thing has gone wrong. Times are in ms.
 
 use super::{
+    account::Account,
     log::{Entry, NodeLog},
     records::Records,
+    relevance::Relevance,
     violation::{self, ExplainedViolation},
 };
 use crate::{
@@ -16,7 +18,9 @@ use whitewater_model::{
         Effect, Evidence, Fault, Link, Operation, Outcome,
         trace::{Hash, TraceEvent, TraceEventKind},
     },
+    verdict::{Accusation, Origin},
 };
+use whitewater_search::shrink::NeededFaults;
 
 const MS: u64 = 1_000_000;
 const NODES: [&str; 3] = ["n1", "n2", "n3"];
@@ -33,9 +37,8 @@ struct Run {
     are_nodes_assumed: bool,
     /// Whether each node answers from its own data.
     is_replicated: bool,
-    /// The number of the last nodes that have another role.
-    proxies: usize,
-    summary: &'static str,
+    /// The faults with which a replay has had the violation, and whether the time has ended.
+    enough: Option<(Vec<u64>, bool)>,
 }
 
 impl Run {
@@ -48,7 +51,7 @@ impl Run {
         };
         let all = self.history.iter().map(|operation| WitnessOperation::of(operation, text(operation)));
         let (operations, others) = all.partition(|operation| starts.contains(&operation.index));
-        let mut violation = Violation::shown(property, ("k", "nil"), self.summary.to_owned(), Vec::new(), operations);
+        let mut violation = Violation::shown(property, ("k", "nil"), String::new(), Vec::new(), operations);
         if let Witness::Operations { context, .. } = &mut violation.witness {
             *context = others;
         }
@@ -56,6 +59,11 @@ impl Run {
     }
 
     fn explain_violation(&self, violation: &Violation, outage: Option<(u64, u64)>) -> ExplainedViolation {
+        self.explain_with_story(violation, outage).0
+    }
+
+    /// Also returns the faults that a story would have.
+    fn explain_with_story(&self, violation: &Violation, outage: Option<(u64, u64)>) -> (ExplainedViolation, Vec<u64>) {
         let moments = violation::moments(violation);
         let event = |(ms, kind): &(u64, TraceEventKind)| TraceEvent { t: ms * MS, kind: kind.clone() };
         let log = |(node, events): &(&str, Vec<_>)| NodeLog::new(node, 0, &moments, events.iter().map(event));
@@ -66,7 +74,7 @@ impl Run {
         });
         let records = Records {
             nodes: &nodes,
-            voters: &nodes[..nodes.len() - self.proxies],
+            voters: &nodes,
             faults: &self.faults,
             lanes: &self.lanes,
             lives: &lives,
@@ -77,7 +85,15 @@ impl Run {
             needs_majority: !self.is_replicated,
             fail_over: std::time::Duration::from_secs(3),
         };
-        ExplainedViolation::new(&records, "any", violation, outage.map(in_ns))
+        let (origin, outage) = (Origin::of_earlier("any", violation), outage.map(in_ns));
+        let account = Account::of(&records, "any", violation, origin.node.as_deref());
+        let needed = self.enough.as_ref().map(|(enough, is_cut_short)| NeededFaults {
+            is_cut_short: *is_cut_short,
+            ..NeededFaults::before_replays(&Accusation::not_recovered(String::new()), enough.iter().copied().collect())
+        });
+        let relevance = Relevance::of(&records, &account, outage, &[], needed.as_ref());
+        let explained = ExplainedViolation::of(&records, ("any", violation), &account, &relevance, outage);
+        (explained, relevance.told.iter().map(|fault| fault.id).collect())
     }
 }
 
@@ -220,194 +236,144 @@ fn a_leader_that_was_cut_off_answered_a_read() {
         ..Run::default()
     };
     let explained = run.explain("Linearizability", &[10, 400, 500]);
-    let text = "n1 answered although n2 led term 2 and n1 itself could not reach a majority of the nodes, \
-                under a fault that cut n1 off from n2 and n3.";
-    assert_eq!((told(&explained), role(&explained)), (("n1", Some(0), text), Some(State::Leader)));
+    let (node, fault, text) = told(&explained);
+    let end = "n1 answered without it at 0.502 s. n1 could not reach a majority of the nodes then, under a fault that cut \
+               n1 off from n2 and n3. n1 acted as the leader, although n2 had become the leader by 0.300 s.";
+    assert!(text.starts_with("n2 acknowledged `write 5` at 0.402 s.") && text.ends_with(end), "{text}");
+    assert_eq!((node, fault, role(&explained)), ("n1", Some(0), Some(State::Leader)));
     assert!(explained.cause.as_ref().is_some_and(|cause| cause.is_shown));
     assert_eq!(listed(&explained), [0, 1], "the pause came between the write and the read");
 }
 
 #[test]
-fn a_former_leader_is_not_said_to_lead() {
-    let run = Run {
-        faults: vec![partition(0, "n1", (100, 900))],
-        lanes: led(&[("n2", 0, (0, 450))]),
-        history: vec![write(400, "n2", 5), read(500, "n1", Value::Null)],
-        ..Run::default()
-    };
-    assert!(told(&run.explain("Linearizability", &[400, 500])).2.starts_with("n1 answered although it could not"));
-}
-
-#[test]
-fn a_write_that_was_lost_is_the_mistake_of_the_node_that_acknowledged_it_without_a_majority() {
+fn a_lost_write_is_told_with_the_state_of_the_node_that_acknowledged_it() {
     let history = vec![write(10, "n1", 3), write(200, "n1", 5), read(400, "n2", json!(3))];
-    let run = Run { faults: vec![partition(0, "n1", (100, 300))], history, ..Run::default() };
-    let text = "n1 acknowledged `write 5` at 0.202 s, although it could not reach a majority of the nodes, under a fault \
-                that cut n1 off from n2 and n3. n2 answered without it at 0.402 s.";
-    assert_eq!(told(&run.explain("Linearizability", &[10, 200, 400])), ("n1", Some(0), text));
+    let mut run = Run { faults: vec![partition(0, "n1", (100, 300))], history, ..Run::default() };
+    let text = "n1 acknowledged `write 5` at 0.202 s. n1 could not reach a majority of the nodes then, under a fault that \
+                cut n1 off from n2 and n3. n2 answered without it at 0.402 s.";
+    assert_eq!(told(&run.explain("Linearizability", &[10, 200, 400])), ("n2", Some(0), text));
+
+    run.is_replicated = true;
+    assert!(!told(&run.explain("Linearizability", &[10, 200, 400])).2.contains("majority"), "it needs none");
+    run.is_replicated = false;
+    run.faults = vec![partition(0, "n1", (100, 201))];
+    assert!(
+        !told(&run.explain("Linearizability", &[10, 200, 400])).2.contains("majority"),
+        "it answered after the end"
+    );
 }
 
 #[test]
-fn a_write_that_outlasted_a_fault_was_not_acknowledged_under_it() {
-    let history = vec![write(10, "n1", 3), write(200, "n1", 5), read(400, "n2", json!(3))];
-    let run = Run { faults: vec![partition(0, "n1", (100, 201))], history, ..Run::default() };
-    let explained = run.explain("Linearizability", &[10, 200, 400]);
-    let text = told(&explained).2;
-    assert!(text.contains("at 0.202 s, in a request that had begun before the end of a fault that cut n1"), "{text}");
-}
-
-#[test]
-fn a_new_leader_answered_before_it_had_its_data_while_a_slower_node_still_started() {
+fn a_node_answered_before_it_had_its_data_while_slower_nodes_still_started() {
     let mut run = Run {
         faults: vec![fault(0, "kill", &NODES, (100, 900))],
         down: NODES.map(|node| (node, (100, 200))).into(),
         lanes: led(&[("n2", 0, (0, 100)), ("n3", 0, (550, 999))]),
-        history: vec![write(10, "n2", 5), read(500, "n3", Value::Null), read(600, "n3", json!(5))],
+        history: vec![write(10, "n3", 5), read(500, "n3", Value::Null), read(600, "n3", json!(5))],
         ..Run::default()
     };
     run.lanes[2].unsure = vec![in_ns((450, 550))];
     let explained = run.explain("Linearizability", &[10, 500]);
-    let text = "n2 acknowledged `write 5` at 0.012 s. n3 answered without it at 0.502 s. n3 had restarted at 0.200 s \
-                after a fault that killed n1, n2 and n3, and was first seen as the new leader at 0.550 s. A read at \
-                0.602 s shows that it was not lost: the answer was old.";
+    let text = "n3 acknowledged `write 5` at 0.012 s. n3 answered without it at 0.502 s. n3 had restarted at 0.200 s, \
+                after a fault that killed n1, n2 and n3. n3 had it again at 0.602 s.";
     assert_eq!(told(&explained), ("n3", Some(0), text));
     assert_eq!(role(&explained), Some(State::Running), "its role changed between two requests");
     assert_eq!(explained.faults[0].effect.as_deref(), Some("killed n3; n3 restarted at 0.200 s"));
 
     run.down = vec![("n1", (100, 800)), ("n2", (100, 800)), ("n3", (100, 200))];
     assert!(told(&run.explain("Linearizability", &[10, 500])).2.contains("could not reach a majority"));
+    run.history.insert(2, write(550, "n3", 5));
+    assert!(!told(&run.explain("Linearizability", &[10, 500])).2.contains("again"), "another write had that value");
 }
 
 #[test]
-fn an_element_that_is_there_twice_is_not_missing() {
-    let mut run = Run {
-        faults: vec![fault(0, "kill", &["n2"], (100, 300)), fault(1, "kill", &["n1"], (350, 900))],
-        down: vec![("n2", (100, 200)), ("n1", (350, 800))],
-        history: vec![add(10, "n1", 7), read(20, "n1", json!([7])), read(500, "n2", json!([7, 7]))],
-        ..Run::default()
-    };
-    let text = "n2 returned 7 twice at 0.502 s. It was added once, at 0.012 s, and n1 had returned it once at 0.022 s. In \
-                between, n2 restarted at 0.200 s, after a fault that killed n2. So n2 likely applied it again when it \
-                recovered its data.";
-    assert_eq!(told(&run.explain("Linearizability", &[10, 500])), ("n2", Some(0), text));
-
-    run.history.insert(2, read(400, "n2", json!([7])));
-    assert!(!told(&run.explain("Duplicated Element", &[500])).2.contains("applied"), "it was right after the restart");
+fn an_element_that_is_there_twice_or_that_no_client_wrote_is_not_called_missing() {
+    let twice = with_restart(vec![add(10, "n1", 7), read(500, "n1", json!([7, 7]))]);
+    let unwritten = with_restart(vec![write(10, "n1", 5), read(500, "n1", json!(99))]);
+    for run in [twice, unwritten] {
+        let explained = run.explain("Linearizability", &[10, 500]);
+        let (_, _, text) = told(&explained);
+        assert!(text.ends_with("at 0.502 s. n1 had restarted at 0.200 s, after a fault that killed n1."), "{text}");
+        assert!(!text.contains("without"), "{text}");
+    }
 }
 
 #[test]
-fn a_value_that_no_client_wrote_is_not_called_missing() {
-    let history = vec![write(10, "n1", 5), read(500, "n1", json!(99))];
-    let run = Run {
-        faults: vec![fault(0, "kill", &["n1"], (100, 300))],
-        down: vec![("n1", (100, 200))],
-        history,
-        ..Run::default()
-    };
-    let text =
-        "n1 answered `read → 99` at 0.502 s, after its restart at 0.200 s, which followed a fault that killed n1.";
-    let explained = run.explain("Linearizability", &[10, 500]);
-    assert_eq!(told(&explained), ("n1", Some(0), text));
-    assert!(explained.cause.is_some_and(|cause| !cause.is_shown), "the restart only came before it");
-}
-
-#[test]
-fn a_lost_commit_is_explained_by_the_fault_after_which_it_was_first_missing() {
+fn a_lost_commit_is_told_with_the_restart_after_which_it_was_first_missing() {
     let list = |start, elements: Value| done(start, "n1", "txn", json!([["r", "k", elements]]));
     let append = done(10, "n1", "txn", json!([["append", "k", 7]]));
     let periods = [(100, 200), (400, 500), (700, 800)];
-    let run = Run {
+    let mut run = Run {
         faults: (0..).zip(periods).map(|(id, period)| fault(id, "kill", &["n1"], period)).collect(),
         down: periods.map(|period| ("n1", period)).into(),
         history: vec![append, list(300, json!([7])), list(600, json!([])), list(900, json!([]))],
         ..Run::default()
     };
-    let text = "n1 acknowledged `append` at 0.012 s. n1 answered without it at 0.602 s. n1 had restarted at 0.500 s \
-                after a fault that killed n1. No later read shows it.";
+    let text = "n1 acknowledged `append` at 0.012 s. n1 answered without it at 0.602 s. n1 had restarted at 0.500 s, \
+                after a fault that killed n1.";
     assert_eq!(told(&run.explain("Lost Commit", &[10, 900])), ("n1", Some(1), text));
-}
-
-#[test]
-fn a_leader_that_was_killed_took_a_write_with_it_only_if_no_other_node_had_it() {
-    let mut run = Run {
-        faults: vec![fault(0, "kill", &["n1"], (100, 900))],
-        down: vec![("n1", (100, 800))],
-        lanes: led(&[("n1", 0, (0, 100)), ("n2", 0, (300, 999))]),
-        history: vec![add(10, "n1", 7), read(500, "n2", json!([]))],
-        ..Run::default()
-    };
-    let explained = run.explain("Lost Element", &[10, 500]);
-    assert_eq!((told(&explained).0, told(&explained).1), ("n1", Some(0)));
-    assert!(told(&explained).2.contains("n1 went down at 0.100 s after a fault that killed n1, before another node"));
-
-    run.history.insert(1, read(50, "n3", json!([7])));
-    let explained = run.explain("Lost Element", &[10, 500]);
-    assert_eq!(told(&explained).0, "n2");
-    assert!(
-        told(&explained).2.contains("n2 was first seen as the new leader at 0.300 s, after a fault that killed n1")
-    );
+    run.history.drain(1..3);
+    assert!(told(&run.explain("Lost Commit", &[10, 900])).2.ends_with("killed n1, and 2 more times."));
 }
 
 #[test]
 fn a_cut_is_told_from_the_node_that_it_isolates() {
-    let cause = |links_cut: Vec<Link>, lanes| {
+    let context = |links_cut: Vec<Link>| {
         let cut = Fault { nodes: vec!["n2".into(), "n3".into()], links_cut, ..fault(0, "partition", &[], (100, 900)) };
         let history = vec![write(200, "n2", 5), read(400, "n2", Value::Null)];
-        let run = Run { faults: vec![cut], lanes, history, are_nodes_assumed: true, ..Run::default() };
+        let run = Run { faults: vec![cut], history, are_nodes_assumed: true, ..Run::default() };
         let explained = run.explain("Linearizability", &[200, 400]);
         assert_eq!(explained.node, None);
         told(&explained).2.to_owned()
     };
-    let (inward, outward) = (vec![link("n2", "n1"), link("n3", "n1")], vec![link("n1", "n2"), link("n1", "n3")]);
-    assert!(cause(inward.clone(), Vec::new()).contains("dropped the messages to n1 from n2 and n3"));
-    assert!(cause(outward, Vec::new()).contains("dropped the messages of n1 to n2 and n3"));
-    assert!(cause(inward, led(&[("n2", 0, (0, 999))])).contains("dropped the messages to n1 from n2 and n3"));
+    assert!(context(vec![link("n2", "n1"), link("n3", "n1")]).contains("dropped the messages to n1 from n2 and n3"));
+    assert!(context(vec![link("n1", "n2"), link("n1", "n3")]).contains("dropped the messages of n1 to n2 and n3"));
 }
 
 #[test]
-fn a_fault_that_hit_only_other_nodes_is_no_cause() {
-    let mut skipped = partition(2, "n1", (4000, 6000));
-    skipped.evidence.effect = Effect::Skipped;
-    let run = Run {
-        faults: vec![partition(0, "n1", (100, 900)), fault(1, "kill", &["n3"], (4000, 6000)), skipped],
-        down: vec![("n3", (4000, 5900))],
-        history: vec![write(4990, "n2", 5), read(5000, "n1", Value::Null)],
-        ..Run::default()
+fn a_fault_without_an_effect_is_not_named_and_neither_is_a_node_that_a_fault_has_spared() {
+    let mut idle = partition(0, "n1", (100, 900));
+    idle.evidence.effect = Effect::Indeterminate;
+    let mut slow = Fault { nodes: vec!["n1".into(), "n2".into()], ..fault(1, "disk", &[], (100, 900)) };
+    slow.evidence.numbers = [("n1 syncs_delayed".to_owned(), 0), ("n2 syncs_delayed".to_owned(), 3)].into();
+    let history = vec![write(200, "n1", 5), read(400, "n1", Value::Null)];
+    let run = Run { faults: vec![idle, slow], history, is_replicated: true, ..Run::default() };
+    let explained = run.explain("Linearizability", &[200, 400]);
+    assert_eq!((listed(&explained), &explained.faults[0].effect), (vec![1], &None));
+    assert!(told(&explained).2.ends_with("In that time, there was a fault that hit the disk of n2."), "{explained:?}");
+}
+
+#[test]
+fn a_story_has_a_fault_only_if_replays_have_left_few_or_it_is_the_only_one() {
+    let failed = without_operations("Any", "the sum is wrong", Some(9000), Witness::None);
+    let story = |count: u64, enough| {
+        let faults = (0..count).map(|id| fault(id, "kill", &["n1"], (100 * id, 100 * id + 50))).collect();
+        let (explained, told) = Run { faults, enough, ..Run::default() }.explain_with_story(&failed, None);
+        (told, explained.needless.len())
     };
-    let explained = run.explain("Linearizability", &[4990, 5000]);
-    assert_eq!((told(&explained), explained.is_before_faults), (("n1", None, ""), false));
-    assert_eq!(explained.faults.iter().map(|fault| (fault.id, &fault.effect)).collect::<Vec<_>>(), [(1, &None)]);
+    assert_eq!(story(1, None), (vec![0], 0));
+    assert_eq!(story(5, None), (vec![], 0));
+    assert_eq!(story(5, Some((vec![1, 3], true))), (vec![], 3));
+    assert_eq!(story(5, Some((vec![1, 3], false))), (vec![3, 1], 3));
+    assert_eq!(story(5, Some((vec![0, 1, 2, 3], false))), (vec![], 1));
+    assert_eq!(story(1, Some((vec![], false))), (vec![], 1));
 }
 
 #[test]
-fn a_follower_answered_with_old_data() {
-    let history = vec![write(10, "n1", 5), read(20, "n2", Value::Null), read(30, "n2", json!(5))];
-    let run = Run { lanes: led(&[("n1", 0, (0, 999))]), history, ..Run::default() };
-    assert!(told(&run.explain("Linearizability", &[10, 20])).2.contains("as a follower while n1 led"));
+fn a_restart_that_a_replay_has_ruled_out_is_not_told() {
+    let mut run = with_restart(vec![write(10, "n1", 5), read(500, "n1", Value::Null)]);
+    run.enough = Some((vec![], false));
+    let text = "n1 acknowledged `write 5` at 0.012 s. n1 answered without it at 0.502 s.";
+    assert_eq!(told(&run.explain("Linearizability", &[10, 500])), ("n1", None, text));
 }
 
 #[test]
-fn a_node_that_ended_is_explained_by_the_fault_that_hit_it() {
-    let full = Fault { nodes: vec!["n3".to_owned()], ..fault(0, "disk", &[], (100, 900)) };
-    let faults = vec![full, fault(1, "power", &["n1"], (300, 900))];
-    let run = Run { faults, down: vec![("n3", (499, 999))], ..Run::default() };
+fn a_node_that_ended_is_told_with_its_last_state() {
+    let run = Run { down: vec![("n3", (499, 999))], ..Run::default() };
     let summary = "node n3 ended by itself: no answer from n1";
     let ended = without_operations(whitewater_engine::runner::PROCESS_LIVENESS, summary, Some(500), Witness::None);
     let explained = run.explain_violation(&ended, None);
-    assert_eq!(told(&explained), ("n3", Some(0), "n3 ended under a fault that hit the disk of n3."));
     assert_eq!(explained.node.as_ref().map(super::describe).as_deref(), Some("n3, running until it ended"));
-    assert_eq!(role(&explained), Some(State::Running));
-}
-
-#[test]
-fn a_node_that_cannot_start_is_explained_by_the_fault_that_ended_it() {
-    let faults = vec![partition(0, "n3", (100, 9000)), fault(1, "power", &["n3"], (300, 400))];
-    let run = Run { faults, down: vec![("n3", (301, 9000))], ..Run::default() };
-    let ended =
-        without_operations(whitewater_engine::runner::PROCESS_LIVENESS, "node n3 ended", Some(5000), Witness::None);
-    let explained = run.explain_violation(&ended, None);
-    let (_, fault, text) = told(&explained);
-    assert!(fault == Some(1) && text.starts_with("n3 ended at its start, after a fault that"), "{text}");
 }
 
 #[test]
@@ -423,8 +389,8 @@ fn a_violation_without_a_time_or_a_node_gets_neither() {
 #[test]
 fn an_outage_is_told_with_its_leaders_and_its_errors() {
     let errors = [(200, "timeout"), (500, "waiting for n1"), (600, "waiting for n1"), (2000, "later")];
-    let mut run = Run {
-        faults: vec![partition(0, "n1", (101, 1500))],
+    let run = Run {
+        faults: vec![fault(0, "pause", &["n3"], (10, 20)), partition(1, "n1", (101, 1500))],
         lanes: led(&[("n1", 0, (0, 300)), ("n2", 0, (400, 2000))]),
         history: errors.map(|(start, error)| refused(write(start, "n2", 1), error)).into(),
         ..Run::default()
@@ -433,95 +399,28 @@ fn an_outage_is_told_with_its_leaders_and_its_errors() {
     let explained = run.explain_violation(&unserved, Some((100, 1100)));
     let outage = explained.outage.as_ref().expect("an outage");
     assert_eq!(outage.who_led().expect("leaders"), "n1 led until 0.300 s (without a majority); n2 led from 0.400 s on");
-    assert_eq!(outage.what_failed(), "2× `waiting for n1` · 1× `timeout`");
-    let text = "Nothing succeeded after a fault that cut n1 off from n2 and n3. n2 led for about 70 % of it, and \
-                operations still failed, most often with `waiting for n1`.";
-    assert_eq!(told(&explained), ("", Some(0), text));
-
-    run.lanes = led(&[("n1", 0, (0, 2000))]);
-    let explained = run.explain_violation(&unserved, Some((100, 1100)));
-    assert!(told(&explained).2.ends_with("For all of it, no node was seen to lead with a majority."));
-    run.lanes.clear();
-    assert!(!told(&run.explain_violation(&unserved, Some((100, 1100)))).2.contains("lead"), "no roles are recorded");
-}
-
-#[test]
-fn a_deposed_leader_answered_without_being_cut_off() {
-    let run = Run {
-        faults: vec![fault(7, "pause", &["n1"], (100, 390))],
-        paused: vec![("n1", (100, 390))],
-        lanes: led(&[("n1", 1, (0, 500)), ("n2", 2, (300, 900))]),
-        history: vec![write(350, "n2", 5), read(400, "n1", Value::Null)],
-        ..Run::default()
-    };
-    let text = "n1 answered as the leader of term 1, although n2 had become the leader of term 2 by 0.300 s, 10 ms after \
-                the end of a fault that stopped n1.";
-    assert_eq!(told(&run.explain("Linearizability", &[350, 400])), ("n1", Some(7), text));
-}
-
-#[test]
-fn a_node_answered_before_it_knew_what_others_had_committed() {
-    let traces =
-        vec![("n1", vec![(0, append(1, 9)), (10, commit(9))]), ("n2", vec![(0, append(1, 9)), (20, commit(4))])];
-    let delay = Fault { links: vec![link("n1", "n2")], ..fault(0, "delay", &[], (5, 90)) };
-    let run = Run { faults: vec![delay], traces, history: vec![read(30, "n2", json!(3))], ..Run::default() };
-    let text = "n2 answered with an old state: its commit index was 4, and that of n1 was 9 before the operation began, \
-                under a fault that disturbed the connections of n2.";
-    assert_eq!(told(&run.explain("Linearizability", &[30])), ("n2", Some(0), text));
+    assert_eq!((outage.what_failed().as_str(), listed(&explained)), ("2× `waiting for n1` · 1× `timeout`", vec![1]));
 }
 
 #[test]
 fn a_leader_acknowledged_a_write_before_it_was_committed() {
-    let trace = vec![(0, append(1, 3)), (1, commit(3)), (11, append(4, 1))];
-    let history = vec![write(10, "n1", 5), read(20, "n2", Value::Null)];
-    let explained =
-        Run { traces: vec![("n1", trace)], history, ..Run::default() }.explain("Linearizability", &[10, 20]);
-    assert_eq!(told(&explained), ("n1", None, "n1 acknowledged `write 5` before it was committed."));
-}
-
-#[test]
-fn a_killed_node_lost_what_it_had_acknowledged() {
-    let run = Run {
-        faults: vec![fault(0, "kill", &["n1"], (40, 60)), fault(1, "kill", &["n3"], (60, 70))],
-        traces: vec![("n1", vec![(0, append(1, 3)), (11, append(4, 1)), (12, commit(4)), (50, start(3))])],
-        history: vec![write(10, "n1", 5), read(80, "n2", Value::Null)],
-        ..Run::default()
+    let explain = |trace| {
+        let history = vec![write(10, "n1", 5), read(20, "n2", Value::Null)];
+        Run { traces: vec![("n1", trace)], history, ..Run::default() }.explain("Linearizability", &[10, 20])
     };
-    let text = "n1 acknowledged `write 5`, and started at 0.050 s without it, after a fault that killed n1.";
-    assert_eq!(told(&run.explain("Linearizability", &[10, 80])), ("n1", Some(0), text));
+    let mut trace = vec![(0, append(1, 3)), (1, commit(3)), (11, append(4, 1))];
+    assert!(told(&explain(trace.clone())).2.contains("at 0.012 s. n1 had not committed it yet."));
+    trace.push((12, commit(4)));
+    assert!(!told(&explain(trace)).2.contains("committed"));
 }
 
 #[test]
-fn an_operation_that_was_reported_as_failed_took_effect() {
-    let history = vec![write(10, "n1", 3), refused(write(200, "n1", 5), "no leader"), read(500, "n2", json!(5))];
-    let mut run = Run { faults: vec![partition(0, "n1", (100, 400))], history, ..Run::default() };
-    let text = "n1 reported `write 5` as failed, but it took effect, under a fault that cut n1 off from n2 and n3.";
-    assert_eq!(told(&run.explain("Linearizability", &[500])), ("n1", Some(0), text));
-    run.history[0] = write(10, "n1", 5);
-    assert!(!told(&run.explain("Linearizability", &[500])).2.contains("failed"), "another operation wrote the value");
-}
-
-#[test]
-fn a_step_of_the_protocol_is_explained_by_the_fault_that_hit_its_node() {
+fn a_step_of_the_protocol_is_told_with_the_restart_of_its_node() {
     let faults = vec![fault(0, "kill", &["n2"], (40, 60)), fault(1, "pause", &["n1"], (45, 60))];
-    let run = Run { faults, traces: vec![("n2", vec![(0, append(1, 3)), (50, start(0))])], ..Run::default() };
+    let run = Run { faults, down: vec![("n2", (40, 50))], ..Run::default() };
     let explained = run.explain_violation(&step("n2", 50), None);
-    assert_eq!(told(&explained), ("n2", Some(0), "n2 lost data in a restart, after a fault that killed n2."));
-    assert_eq!(explained.faults.iter().map(|fault| fault.id).collect::<Vec<_>>(), [0, 1]);
-}
-
-#[test]
-fn a_removal_of_entries_is_explained_by_the_fault_that_replaced_the_leader() {
-    let mut run = Run {
-        faults: vec![fault(1, "kill", &["n1"], (30, 60))],
-        lanes: led(&[("n1", 1, (0, 30)), ("n3", 2, (45, 100))]),
-        traces: vec![("n2", vec![(0, append(1, 3)), (50, TraceEventKind::Truncate { from: 2 })])],
-        ..Run::default()
-    };
-    assert_eq!(told(&run.explain_violation(&step("n2", 50), None)), ("n2", None, ""), "n2 is in another term");
-    run.lanes[1].spans[0].term = 2;
-    let cause = "n2 followed n3, which had replaced n1 as the leader after a fault that killed n1.";
-    assert_eq!(told(&run.explain_violation(&step("n2", 50), None)), ("n2", Some(1), cause));
+    assert_eq!(told(&explained), ("n2", Some(0), "n2 had restarted at 0.050 s, after a fault that killed n2."));
+    assert_eq!(listed(&explained), [0, 1]);
 }
 
 #[test]
@@ -542,39 +441,12 @@ fn a_log_is_followed_through_conflicts_snapshots_and_restarts() {
 }
 
 #[test]
-fn a_write_that_only_a_node_behind_a_cut_shows_again_is_not_called_kept() {
-    let history = vec![add(200, "n1", 7), read(400, "n3", json!([])), read(410, "n1", json!([7]))];
-    let mut run = Run { faults: vec![partition(0, "n1", (100, 900))], history, ..Run::default() };
-    let cause = |run: &Run| told(&run.explain("Linearizability", &[200, 400])).2.to_owned();
-    assert!(cause(&run).ends_with("n3 answered without it at 0.402 s."), "{}", cause(&run));
-    run.history.extend([read(910, "n1", json!([7])), read(5000, "n2", json!([]))]);
-    assert!(cause(&run).ends_with("The last read, at 5.002 s, lacks it too."), "{}", cause(&run));
-    run.history[4] = read(5000, "n3", json!([7]));
-    assert!(cause(&run).contains("it was not lost"), "{}", cause(&run));
-}
-
-#[test]
 fn a_read_of_a_set_is_not_quoted_with_a_part_of_its_elements() {
     let run = with_restart(vec![add(10, "n1", 7), read(500, "n1", json!([1, 2]))]);
     assert_eq!(did(&run.explain("Linearizability", &[10, 500])), Some("read without 7"));
-    for (text, whole) in [("read → {2}", "read of 2 elements, among them 2"), ("read → {1 2}", "read → {1 2}")] {
-        let operations = vec![WitnessOperation::of(&run.history[1], text.to_owned())];
-        let violation = Violation::shown("Linearizability", ("k", "{}"), String::new(), Vec::new(), operations);
-        assert_eq!(did(&run.explain_violation(&violation, None)), Some(whole));
-    }
-}
-
-#[test]
-fn the_element_that_is_explained_is_that_of_the_violation() {
-    let appends = json!([["append", "j", 4], ["append", "k", 5], ["append", "k", 6]]);
-    let reads = json!([["r", "j", [4, 4]], ["r", "k", [5, 6, 5, 6]]]);
-    let mut run = with_restart(vec![done(10, "n1", "txn", appends), done(500, "n1", "txn", reads)]);
-    run.summary = "T1 read 6 twice in k (T1 began at event 5)";
-    assert_eq!(did(&run.explain("duplicate-elements", &[500])), Some("read with 6 twice"));
-
-    let mut run = with_restart(vec![add(10, "n1", 7), add(20, "n1", 8), read(500, "n1", json!([8, 8]))]);
-    run.summary = "read without 7";
-    assert_eq!(did(&run.explain("Linearizability", &[10, 500])), Some("read without 7"));
+    let operations = vec![WitnessOperation::of(&run.history[1], "read → {2}".to_owned())];
+    let violation = Violation::shown("Linearizability", ("k", "{}"), String::new(), Vec::new(), operations);
+    assert_eq!(did(&run.explain_violation(&violation, None)), Some("read k → [1 2]"));
 }
 
 #[test]
@@ -591,37 +463,9 @@ fn a_fault_between_the_acknowledgement_and_the_answer_is_listed() {
         queue.explain("Lost Element", &[10]),
     ] {
         assert_eq!((listed(&explained), explained.is_before_faults), (vec![0], false), "{}", explained.property);
-        assert_eq!(told(&explained), ("n2", None, ""), "the fault did not hit n2");
+        assert!(explained.cause.is_some_and(|cause| !cause.is_shown), "the fault did not hit n2");
     }
     assert!(sum.explain("Wrong Total", &[9000]).faults.is_empty(), "the read before came after the fault");
-    let own = with_restart(vec![read(9000, "n1", json!(26))]).explain("Lost Addition", &[9000]);
-    assert!(told(&own).2.contains("after its restart at 0.200 s"));
-}
-
-#[test]
-fn of_the_nodes_that_lack_a_write_the_one_that_had_it_and_restarted_is_blamed() {
-    let mut history = vec![write(10, "n2", 5), read(20, "n1", json!(5))];
-    history.extend([(5000, "n2"), (5001, "n1"), (9000, "n3")].map(|(start, node)| read(start, node, Value::Null)));
-    let explained = with_restart(history).explain("Lost Commit", &[10, 9000]);
-    assert_eq!((told(&explained).0, told(&explained).1), ("n1", Some(0)));
-}
-
-#[test]
-fn a_replica_lacks_an_element_although_others_keep_it() {
-    let history = |reader| {
-        let kept = |start| read(start, "n2", json!([7]));
-        vec![add(50, "n1", 7), kept(8000), read(9000, reader, json!([])), kept(9010)]
-    };
-    let restarted = Run { is_replicated: true, ..with_restart(history("n1")) };
-    let text = "n1 acknowledged `add 7` at 0.052 s. n1 answered without it at 9.002 s. n1 had restarted at 0.200 s \
-                after a fault that killed n1.";
-    assert_eq!(told(&restarted.explain("Undelivered Element", &[50, 9000])), ("n1", Some(0), text));
-
-    let faults = vec![partition(0, "n3", (10, 900))];
-    let cut = Run { is_replicated: true, faults, history: history("n3"), ..Run::default() };
-    let text = "n1 acknowledged `add 7` at 0.052 s, under a fault that cut n3 off from n1 and n2. n3 answered without \
-                it at 9.002 s.";
-    assert_eq!(told(&cut.explain("Undelivered Element", &[50, 9000])), ("n3", Some(0), text));
 }
 
 #[test]
@@ -630,43 +474,7 @@ fn a_long_name_is_apart_from_its_text() {
 }
 
 #[test]
-fn of_several_restarts_the_first_is_blamed_for_a_loss_and_the_others_are_counted() {
-    let mut run = with_restart(vec![write(10, "n1", 5), read(9000, "n1", Value::Null)]);
-    run.faults.push(fault(1, "kill", &["n1"], (5000, 5100)));
-    run.down.push(("n1", (5000, 5100)));
-    let explained = run.explain("Lost Commit", &[10, 9000]);
-    let (node, fault, text) = told(&explained);
-    assert_eq!((node, fault), ("n1", Some(0)));
-    assert!(text.contains("at 0.200 s after a fault that killed n1. It restarted 1 more time before"), "{text}");
-}
-
-#[test]
-fn a_loss_behind_a_proxy_is_put_down_to_the_crash_of_its_server() {
-    let mut run = Run { proxies: 1, ..with_restart(vec![write(10, "n3", 5), read(9000, "n3", Value::Null)]) };
-    run.faults.push(fault(1, "kill", &["n3"], (5000, 5100)));
-    run.down.push(("n3", (5000, 5100)));
-    let explained = run.explain("Lost Commit", &[10, 9000]);
-    let (_, fault, text) = told(&explained);
-    assert_eq!(fault, Some(0));
-    assert!(text.contains("n1, which may hold its data, went down") && text.contains("n3 also went down"), "{text}");
-}
-
-#[test]
-fn a_write_that_only_a_second_leader_has_is_put_down_to_the_fail_over() {
-    let run = Run {
-        faults: vec![fault(0, "kill", &["n1"], (100, 300)), partition(1, "n1", (150, 200))],
-        down: vec![("n1", (100, 300))],
-        lanes: led(&[("n1", 0, (0, 100)), ("n3", 0, (250, 310)), ("n3", 1, (310, 999)), ("n1", 1, (310, 999))]),
-        history: vec![write(400, "n1", 5), read(500, "n3", Value::Null), read(600, "n1", json!(5))],
-        ..Run::default()
-    };
-    let text = "n1 acknowledged `write 5` at 0.402 s, as a second leader. n3 had led since 0.250 s, after a fault that \
-                killed n1. n3 answered without it at 0.502 s.";
-    assert_eq!(told(&run.explain("Linearizability", &[400, 500])), ("n1", Some(0), text));
-}
-
-#[test]
-fn a_loss_is_put_down_to_the_fault_that_ended_the_node_and_not_to_one_that_kept_it_down() {
+fn a_restart_is_told_with_the_fault_that_ended_the_node_and_not_with_one_that_kept_it_down() {
     let run = Run {
         faults: vec![fault(0, "kill", &["n1"], (10, 400)), fault(1, "power", &["n1"], (200, 250))],
         down: vec![("n1", (10, 20)), ("n1", (200, 400))],

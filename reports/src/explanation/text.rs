@@ -36,7 +36,7 @@ impl Explanation {
         let rows = |rows: Vec<Row>| {
             Vec::from_iter(rows.iter().flat_map(|Row { name, text, .. }| row(name, &labels.apply(text), ROW_LINES)))
         };
-        let story = self.story.iter().flat_map(Story::lines);
+        let story = self.known.story.iter().flat_map(Story::lines);
         match (&self.violation, &self.moment, &self.proof) {
             (Some(violation), ..) => {
                 lines.extend(self::violation(violation, labels));
@@ -62,8 +62,8 @@ impl Explanation {
             }
             _ => {}
         }
-        lines.extend(self.crash.iter().flat_map(|crash| &crash.hints).flat_map(|hint| row("hint", hint, 4)));
-        lines.extend(self.race.iter().flat_map(super::Race::lines));
+        lines.extend(self.known.crash.iter().flat_map(|crash| &crash.hints).flat_map(|hint| row("hint", hint, 4)));
+        lines.extend(self.known.race.iter().flat_map(super::Race::lines));
         if !self.commands.is_empty() {
             lines.push(String::new());
             lines.extend(next(&self.commands).concat());
@@ -74,7 +74,13 @@ impl Explanation {
     /// Returns the evidence from which the story has its steps: whole paths, restarts and file operations.
     #[doc(hidden)]
     pub fn details(&self) -> String {
-        joined(self.timeline.iter().flat_map(super::Paths::lines).chain(self.crash.iter().flat_map(Crash::lines)))
+        joined(
+            self.known
+                .timeline
+                .iter()
+                .flat_map(super::Paths::lines)
+                .chain(self.known.crash.iter().flat_map(Crash::lines)),
+        )
     }
 }
 

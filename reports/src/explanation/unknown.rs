@@ -33,11 +33,10 @@ impl fmt::Display for Unknown {
                 write!(f, "Which of the {} it needs. `shrink` tries that.", faults(count))
             }
             Unknown::NotReplayed => f.write_str(
-                "Which faults it needs, and what happened in the messages and files. `explain` finds out with replays.",
+                "What replays would show. `explain` makes them, and has more time with `--budget 10m`.",
             ),
-            Unknown::FaultsLeft(1) => f.write_str("Whether it needs this fault. `explain --budget 10m` goes on."),
             Unknown::FaultsLeft(count) => {
-                write!(f, "Which of the {} left it needs. `explain --budget 10m` goes on.", faults(count))
+                write!(f, "Whether it needs the {} left. `explain --budget 10m` goes on.", faults(count))
             }
             Unknown::Timing(count) => write!(
                 f,

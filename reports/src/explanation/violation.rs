@@ -75,14 +75,7 @@ pub struct Cause {
 }
 
 impl ExplainedViolation {
-    /// Explains a violation from the records alone. If it is an outage, `outage` is its period.
-    pub fn new(records: &Records, checker: &str, violation: &Violation, outage: Option<(u64, u64)>) -> Self {
-        let origin = Origin::of_earlier(checker, violation);
-        let account = Account::of(records, checker, violation, origin.node.as_deref());
-        let relevance = Relevance::of(records, &account, outage, &[], None);
-        Self::of(records, (checker, violation), &account, &relevance, outage)
-    }
-
+    /// If the violation is an outage, `outage` is its period.
     pub(super) fn of(
         records: &Records,
         (checker, violation): (&str, &Violation),

@@ -22,7 +22,7 @@ pub fn conclusion(explanation: &Explanation) -> Markup {
     html! {
         @if let Some(violation) = &explanation.violation { (self::violation(violation)) }
         (causes(explanation))
-        @if let Some(race) = &explanation.race { (super::race::row(race)) }
+        @if let Some(race) = &explanation.known.race { (super::race::row(race)) }
     }
 }
 

@@ -92,7 +92,7 @@ fn page(run: &Run, proofs: &Proofs<'_>, records: &Records) -> Markup {
     let explanation = Explanation::of(run, &Question::Run, &from_here(run.dir.path()).display().to_string()).ok();
     let explained = explanation.as_ref().and_then(|it| it.violation.as_ref());
     let failure = explained.and_then(|it| Some((it.time?, title(&it.property))));
-    let timeline = explanation.as_ref().and_then(|it| it.timeline.as_ref());
+    let timeline = explanation.as_ref().and_then(|it| it.known.timeline.as_ref());
     let output = Output::around(run, failure.as_ref().map_or(run.end, |(time, _)| *time));
     let lines = &NodeLines::read(run, &output);
     let head = html! {
@@ -102,7 +102,7 @@ fn page(run: &Run, proofs: &Proofs<'_>, records: &Records) -> Markup {
     let has_failed = failure.is_some();
     let nearby = timeline.map_or(&[][..], |it| &it.nearby);
     let happenings = html! { @if has_times { (happenings::section(run, &output, nearby, failure)) } };
-    let story = explanation.as_ref().and_then(|it| it.story.as_ref()).map(path::story).unwrap_or_default();
+    let story = explanation.as_ref().and_then(|it| it.known.story.as_ref()).map(path::story).unwrap_or_default();
     let proof = html! { (violation::section(run, &headline.reason)) (sql::section(proofs)) };
     // The proof of a failed program is its message, which the verdict has.
     let has_witness = run.violations().first().is_some_and(|(_, violation)| violation.witness != Witness::None);
@@ -110,7 +110,7 @@ fn page(run: &Run, proofs: &Proofs<'_>, records: &Records) -> Markup {
         main {
             (masthead(run, &headline, explanation.as_ref().filter(|_| explained.is_some())))
             @if has_witness { (proof) (story) } @else { (story) (proof) }
-            @if let Some(crash) = explanation.as_ref().and_then(|it| it.crash.as_ref()) { (crash::section(crash, &run.labels)) }
+            @if let Some(crash) = explanation.as_ref().and_then(|it| it.known.crash.as_ref()) { (crash::section(crash, &run.labels)) }
             (charts(run, records, lines))
             (about(run, explanation.as_ref()))
             @if let Some(timeline) = timeline { (path::section("path", timeline, records.nodes)) }

@@ -34,8 +34,3 @@ pub fn count(fault: &Fault) -> u64 {
 pub fn has_place(fault: &Fault) -> bool {
     count(fault) > 0 && fault.parameters.contains_key(PLACE)
 }
-
-/// Returns whether a fault has made as many pauses as its parameter [`MOST`] allows.
-pub fn has_limit(fault: &Fault) -> bool {
-    count(fault) > 0 && fault.parameters.get(MOST).is_some_and(|most| *most == count(fault))
-}

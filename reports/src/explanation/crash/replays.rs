@@ -9,7 +9,7 @@ use serde::Serialize;
 use std::{collections::BTreeSet, fmt};
 use whitewater_explain::cause::{Conclusion, Suspect};
 use whitewater_model::{
-    checker::{Violation, Witness},
+    checker::{Violation, Witness, WitnessOperation},
     disk::{CallResult, ChangeId, Extent, FileOperation, LostChange, RecordedCall},
 };
 
@@ -37,7 +37,6 @@ pub struct Replays {
 /// How the violation in the replays differs from that of the run. A run may have one for each lost change.
 pub(super) enum Difference<'a> {
     Headline(&'a str),
-    Key { proved: &'a str, own: &'a str },
     Operations,
 }
 
@@ -209,13 +208,8 @@ impl<'a> Difference<'a> {
             return None;
         };
         let Witness::Operations { key: own, operations: in_run, .. } = &violation.witness else { return None };
-        if proved != own {
-            Some(Difference::Key { proved, own })
-        } else if in_replay.first().map(|first| first.index) != in_run.first().map(|first| first.index) {
-            Some(Difference::Operations)
-        } else {
-            None
-        }
+        let first = |operations: &[WitnessOperation]| operations.first().map(|first| first.index);
+        (proved != own || first(in_replay) != first(in_run)).then_some(Difference::Operations)
     }
 }
 
@@ -226,10 +220,6 @@ impl fmt::Display for Difference<'_> {
                 f,
                 "With that loss, a replay has `{}`. This run's failure may come from another lost change.",
                 clip(headline, HEADLINE_LETTERS).replace('`', "'")
-            ),
-            Difference::Key { proved, own } => write!(
-                f,
-                "That causes such a violation on {proved}; the one on {own} may come from another lost change."
             ),
             Difference::Operations => f.write_str(
                 "That causes such a violation among other operations; this one may come from another lost change.",

@@ -5,7 +5,7 @@ use crate::{
     explanation::{
         PathStep,
         answer::Answer,
-        story::{Fact, Who},
+        story::{Fact, Rank, Who},
     },
     text::{clip, count, plural},
 };
@@ -42,14 +42,9 @@ pub struct Step {
     pub operation: Option<FileOperation>,
     /// Whether the reader should look at this step first.
     pub is_central: bool,
-    /// Whether it comes just before the central step, or just after it.
+    /// `None` if a story leaves it out.
     #[serde(skip)]
-    pub is_next_to_central: bool,
-    /// Whether replays have left it among a few lost changes that matter, and whether it is in the file of one.
-    #[serde(skip)]
-    pub is_suspect: bool,
-    #[serde(skip)]
-    pub is_in_suspect_file: bool,
+    pub(in crate::explanation) rank: Option<Rank>,
     /// The function, file and line of each frame, the program's own ones first.
     pub frames: Vec<Caller>,
 }
@@ -102,24 +97,8 @@ impl Step {
         PathStep { source: own.take(if self.is_central { FRAMES_MAX } else { 1 }).collect(), ..fact.at(self.time) }
     }
 
-    /// Returns whether it is a file operation that has succeeded.
-    pub(super) fn is_done(&self) -> bool {
-        self.operation.as_ref().is_some_and(|operation| operation.result == CallResult::Done)
-    }
-
     fn new(time: u64, kind: StepKind, text: String) -> Step {
-        Step {
-            time,
-            kind,
-            text,
-            mark: None,
-            operation: None,
-            is_central: false,
-            is_next_to_central: false,
-            is_suspect: false,
-            is_in_suspect_file: false,
-            frames: Vec::new(),
-        }
+        Step { time, kind, text, mark: None, operation: None, is_central: false, rank: None, frames: Vec::new() }
     }
 }
 
@@ -217,6 +196,13 @@ impl NodeRecords<'_> {
         let are_few = is_proved || suspect.is_some_and(|suspect| suspect.changes.len() <= CENTRAL_MAX);
         let is_suspect = |operation: &&FileOperation| suspects.contains(&operation.number);
         let files = BTreeSet::from_iter(earlier.iter().filter(is_suspect).map(|operation| operation.file));
+        let rank = |position: usize, operation: &FileOperation| match suspect {
+            Some(_) if are_few && is_suspect(&operation) => Some(Rank::Essential),
+            Some(_) if are_few && files.contains(&operation.file) => Some(Rank::Useful),
+            None if position == central => Some(Rank::Essential),
+            None if position.abs_diff(central) == 1 => Some(Rank::Useful),
+            _ => None,
+        };
         let mut steps = Vec::new();
         let mut previous: Option<&FileOperation> = None;
         for position in chosen {
@@ -226,9 +212,7 @@ impl NodeRecords<'_> {
                 mark: if is_proved && is_suspect(&operation) { Some(Mark::Cause) } else { mark(operation, loss) },
                 operation: Some(operation.clone()),
                 is_central: position == central,
-                is_next_to_central: position.abs_diff(central) == 1,
-                is_suspect: are_few && is_suspect(&operation),
-                is_in_suspect_file: are_few && files.contains(&operation.file),
+                rank: rank(position, operation),
                 ..Step::new(self.time(operation.time), StepKind::Operation, describe(operation))
             });
             previous = Some(operation);

@@ -19,7 +19,7 @@ pub struct Clue {
 }
 
 impl Clue {
-    /// Returns the clues of a line in their order, but those that may be names last.
+    /// Returns the clues of a line in their order.
     pub(super) fn all_in(line: &str) -> Vec<Clue> {
         let mut clues = Vec::new();
         let mut before = "";
@@ -29,44 +29,34 @@ impl Clue {
             }
             // Python prints bytes as b'…'.
             let word = raw.strip_prefix("b'").unwrap_or(raw).trim_matches(|letter: char| !letter.is_alphanumeric());
-            let quotes = ['\'', '"', '`'];
-            let is_quoted = raw.starts_with(quotes) && raw.trim_end_matches([':', '.']).ends_with(quotes);
-            if let Some(clue) = Clue::of_word(word, before, is_quoted)
+            if let Some(clue) = Clue::of_word(word, before)
                 && !clues.contains(&clue)
             {
                 clues.push(clue);
             }
             before = word;
         }
-        clues.sort_by_key(Clue::may_be_name);
         clues
     }
 
-    /// A word with at most one digit is often a name, such as `db0` or `utf8`.
-    pub(super) fn may_be_name(&self) -> bool {
-        self.label.is_none()
-            && self.text.strip_suffix(char::is_numeric).unwrap_or(&self.text).chars().all(char::is_alphabetic)
-    }
-
-    fn of_word(word: &str, before: &str, is_quoted: bool) -> Option<Clue> {
+    fn of_word(word: &str, before: &str) -> Option<Clue> {
         let is_plain = word.chars().all(|letter| letter.is_alphanumeric() || "-_:".contains(letter));
         let unit = word.trim_start_matches(|letter: char| letter.is_ascii_digit());
-        let is_node = word.strip_prefix('n').is_some_and(is_number);
+        let is_node = word.split(':').next().and_then(|host| host.strip_prefix('n')).is_some_and(is_number);
         let is_clock = word.starts_with(char::is_numeric) && word.contains(':');
         let is_duration = ["s", "ms", "us", "ns", "x"].contains(&unit);
         let is_date = word.split('-').map(str::len).eq([4, 2, 2]);
-        let is_address = word.starts_with("0x")
-            || word.split_once(':').is_some_and(|(host, _)| host.starts_with('n') && is_number(&host[1..]));
-        if !is_plain || is_node || is_clock || is_duration || is_date || is_address {
-            return None;
-        }
-        if !(1..=LETTERS_MAX).contains(&word.len()) {
+        // A word with at most one digit is mostly a name, such as `n1`, `db0` or `utf8`.
+        let is_name =
+            !is_number(word) && word.strip_suffix(char::is_numeric).unwrap_or(word).chars().all(char::is_alphabetic);
+        let has_digit = word.contains(char::is_numeric) && word.len() <= LETTERS_MAX;
+        if !has_digit || !is_plain || is_name || is_node || is_clock || is_duration || is_date || word.starts_with("0x")
+        {
             return None;
         }
         let clue = Clue { text: word.to_owned(), label: None };
         if !clue.is_ambiguous() {
-            let names_program = ["command", "check"].contains(&before);
-            return (word.contains(char::is_numeric) || (is_quoted && !names_program)).then_some(clue);
+            return Some(clue);
         }
         let label = before.to_lowercase();
         let is_noun = label.ends_with(char::is_alphabetic) && !label.ends_with("ed") && !label.ends_with("error");
@@ -79,8 +69,7 @@ impl Clue {
             self.to_string().replace(is_digit, "") == other.to_string().replace(is_digit, "")
         };
         let are_hashes = self.text.len() == other.text.len() && differs_only_in(|letter| letter.is_ascii_hexdigit());
-        let are_words = !self.text.contains(char::is_numeric) && !other.text.contains(char::is_numeric);
-        self != other && (differs_only_in(char::is_numeric) || are_hashes || are_words)
+        self != other && (differs_only_in(char::is_numeric) || are_hashes)
     }
 
     /// Returns whether a message has another ID of the same kind.
@@ -89,7 +78,7 @@ impl Clue {
         let other = |word: &str| Clue { text: word.to_owned(), label: self.label.clone() };
         let is_like = |other: &Clue| !other.text.is_empty() && other.is_ambiguous() == self.is_ambiguous();
         let mut others = words.map(other).filter(is_like);
-        !self.may_be_name() && others.any(|other| other.is_sibling_of(self) && other.is_named_in(text))
+        others.any(|other| other.is_sibling_of(self) && other.is_named_in(text))
     }
 
     pub(super) fn is_ambiguous(&self) -> bool {
@@ -146,8 +135,8 @@ mod tests {
         for (said, clues) in [
             ("order 1 was charged 12 times", "order 1"),
             ("2027-01-01 10:00:01 n2: lost [b'job-17'] after 30s", "job-17"),
-            ("on db0: order 7 was lost", "order 7, db0"),
-            ("account 'alice' has 90, expected 100", "alice"),
+            ("on db0: order 7 was lost", "order 7"),
+            ("account 'alice' has 90, expected 100", ""),
             ("3 jobs failed at 10.0.0.1:7000 with code 5 in app.py:12", ""),
             ("http://n1:7000/files/file-17 is gone", "file-17"),
         ] {

@@ -36,7 +36,7 @@ fn of_call(fault: &Fault, position: usize, calls: &[Call], scene: &Scene) -> Opt
     steps.sort_by_key(|step| step.time);
     let note = format!("Only the messages of `{}` {process} are shown.", scene.parties.program(process).escape_debug());
     let path = Path { title: named(fault), steps, notes: vec![note], ..Path::default() };
-    Some(FaultMessages { fault: fault.id, process: Some(process), path })
+    Some(FaultMessages { fault: fault.id, path })
 }
 
 /// Returns the messages around the last faults that have hit the calls of a failed command, and its last call.

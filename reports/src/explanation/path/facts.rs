@@ -3,26 +3,21 @@
 use super::{
     Path,
     scene::Scene,
-    steps::{Steps, unread},
+    steps::Steps,
     subject::Subject,
-    trail::{FileCopy, Removal, Trail},
-    write_fact::{AfterRestart, Arrival, Repeat, Stage, WriteFact},
+    trail::{FileCopy, Trail},
+    write_fact::{Repeat, Stage, WriteFact},
 };
 use crate::{
-    explanation::{answer::Answer, effect::loses_data},
+    explanation::effect::loses_data,
     text::{clip, listed, plural},
 };
-use std::{
-    cmp::Reverse,
-    collections::{BTreeMap, BTreeSet},
-};
+use std::collections::{BTreeMap, BTreeSet};
 use whitewater_explain::timeline::{Marks, Party, excerpt};
 use whitewater_model::history::Operation;
 
 const WRITES_SHOWN: usize = 2;
 const STEPS_MAX: usize = 120;
-const LISTED_MAX: usize = 3;
-const PAIRS_MAX: usize = 20;
 const LETTERS_MAX: usize = 60;
 
 struct Facts<'a> {
@@ -34,9 +29,9 @@ struct Facts<'a> {
 /// Returns the path of each string, and of the first writes. A write that a node has appended twice stands alone.
 pub(super) fn paths(subjects: &[Subject], trails: &[Trail], scene: &Scene) -> Vec<Path> {
     let all = Vec::from_iter(subjects.iter().zip(trails).map(|(subject, trail)| Facts { scene, subject, trail }));
-    let repeats = all.iter().filter_map(|facts| Some((facts, facts.repeat(&all)?)));
+    let repeats = all.iter().filter_map(|facts| Some((facts, facts.repeat()?)));
     if let Some((facts, repeat)) = repeats.min_by_key(|(_, repeat)| repeat.appends[1]) {
-        let times = repeat.appends.into_iter().chain(repeat.message.as_ref().map(|(_, time)| *time)).collect();
+        let times = repeat.appends.into_iter().chain([repeat.message.1]).collect();
         return vec![Path { is_repeated: true, repeated_at: times, ..facts.path(&[WriteFact::Repeated(repeat)]) }];
     }
     let count = match subjects.first().and_then(|subject| subject.operation) {
@@ -68,23 +63,19 @@ impl Facts<'_> {
 
     /// Returns the operation of the write, if its bytes stand for it alone, and a node has done something with them.
     fn clear_operation(&self) -> Option<&Operation> {
-        let is_seen = self.nodes().any(|node| self.first_at(node, 0).is_some());
+        let is_seen = self.nodes().any(|node| self.first_at(node).is_some());
         if self.trail.early == 0 && self.trail.left_out == 0 && is_seen { self.subject.operation } else { None }
     }
 
     fn summary(&self) -> Vec<WriteFact> {
         let Some(operation) = self.clear_operation() else { return Vec::new() };
         let mut facts = vec![self.at_outcome(operation)];
-        if self.scene.case.is_missing {
-            facts.extend(self.undelivered());
-            facts.extend(self.losses());
-        } else {
-            facts.extend(self.returned_again());
-        }
         if let Some(answer) = &self.scene.case.answer
             && answer.start != operation.call_time
         {
-            facts.extend(self.at_answer(answer));
+            let lacking = self.nodes().filter(|node| !self.is_seen_by(*node, answer.end));
+            let lacking = lacking.map(|node| self.name(node)).collect();
+            facts.push(WriteFact::AtAnswer { answer: clip(&answer.text, LETTERS_MAX), time: answer.end, lacking });
         }
         facts
     }
@@ -97,12 +88,12 @@ impl Facts<'_> {
         self.scene.parties.name(party).to_owned()
     }
 
-    fn first_at(&self, party: Party, since: u64) -> Option<u64> {
-        self.trail.sightings().filter(|seen| seen.party == party && seen.time >= since).map(|seen| seen.time).min()
+    fn first_at(&self, party: Party) -> Option<u64> {
+        self.trail.sightings().filter(|seen| seen.party == party).map(|seen| seen.time).min()
     }
 
     fn is_seen_by(&self, party: Party, time: u64) -> bool {
-        self.first_at(party, 0).is_some_and(|first| first <= time)
+        self.first_at(party).is_some_and(|first| first <= time)
     }
 
     /// Returns whether a disk has lost the write, or may have: it is missing after a fault that drops unsynced data.
@@ -122,46 +113,29 @@ impl Facts<'_> {
         self.trail.copies.iter().filter(|copy| copy.is_in_log && copy.seen.party == party && copy.path == path).count()
     }
 
-    fn repeat(&self, all: &[Facts]) -> Option<Repeat> {
+    /// A log of pages has each value many times, so a second record counts only if each has had its own message.
+    fn repeat(&self) -> Option<Repeat> {
         let [entry] = self.requests()[..] else { return None };
         if self.clear_operation().is_none() || self.scene.case.is_missing {
             return None;
         }
         let mut last = BTreeMap::<_, &FileCopy>::new();
-        let in_logs = self.trail.copies.iter().filter(|copy| copy.is_in_log);
-        let pairs = in_logs.filter_map(|copy| Some([last.insert((copy.seen.party, &copy.path), copy)?, copy]));
-        pairs.take(PAIRS_MAX).find_map(|pair| self.second_record(entry, pair, all))
-    }
-
-    /// A log of pages has each value many times. So a second record counts only if each has had its own message, or if
-    /// most of the followed writes are there once.
-    fn second_record(&self, entry: Party, [first, second]: [&FileCopy; 2], all: &[Facts]) -> Option<Repeat> {
-        // A node rightly writes a record again that it has lost or cut off. A checkpoint replaces the whole log.
-        let is_in_new_log = match first.end.as_ref().filter(|(end, _)| end.time <= second.seen.time) {
-            None if first.file == second.file && first.range.start < second.range.start => false,
-            Some((_, Removal::Deleted)) => true,
-            _ => return None,
-        };
-        let (node, appends) = (second.seen.party, [first.seen.time, second.seen.time]);
-        let arrivals = Vec::from_iter(self.trail.arrivals(node));
-        let message = arrivals.iter().rfind(|(time, _)| (appends[0]..=appends[1]).contains(time));
-        let has_own_messages = self.appends(node, &second.path) <= arrivals.len();
-        let is_unusual = 2 * all.iter().filter(|other| other.appends(node, &second.path) == 1).count() > all.len();
-        let counts = match message {
-            Some(_) => is_unusual || (has_own_messages && !is_in_new_log),
-            None => is_unusual && !is_in_new_log,
-        };
-        if !counts {
-            return None;
+        for second in self.trail.copies.iter().filter(|copy| copy.is_in_log) {
+            let node = second.seen.party;
+            let Some(first) = last.insert((node, second.file), second) else { continue };
+            let appends = [first.seen.time, second.seen.time];
+            let arrivals = Vec::from_iter(self.trail.arrivals(node));
+            // A node rightly writes a record again that it has lost or cut off.
+            if first.exists_at(second.seen.time)
+                && self.appends(node, &second.path) <= arrivals.len()
+                && let Some((_, sent)) = arrivals.iter().rfind(|(time, _)| (appends[0]..=appends[1]).contains(time))
+            {
+                let (title, path) = (self.subject.title.clone(), second.path.clone());
+                let message = (self.scene.label(sent), sent.time);
+                return Some(Repeat { title, entry: self.name(entry), node: self.name(node), path, appends, message });
+            }
         }
-        Some(Repeat {
-            title: self.subject.title.clone(),
-            entry: self.name(entry),
-            node: self.name(node),
-            path: second.path.clone(),
-            appends,
-            message: message.map(|(_, sent)| (self.scene.label(sent), sent.time)),
-        })
+        None
     }
 
     fn at_outcome(&self, operation: &Operation) -> WriteFact {
@@ -195,90 +169,6 @@ impl Facts<'_> {
         }
     }
 
-    /// The node has sent the value to a client during the wrong answer, and a client had got it before.
-    fn returned_again(&self) -> Option<WriteFact> {
-        let answer = self.scene.case.answer.as_ref()?;
-        let mut returns = self.trail.arrivals(Party::Clients).filter(|(_, sent)| sent.party != Party::Clients);
-        let (_, first) = returns.next()?;
-        let (read_at, last) = returns.last()?;
-        if self.requests().len() != 1 || read_at < answer.start || last.time <= first.time {
-            return None;
-        }
-        Some(WriteFact::ReturnedAgain([first, last].map(|sent| (self.name(sent.party), sent.time))))
-    }
-
-    /// Names a message to each node at which the write was never seen.
-    fn undelivered(&self) -> Vec<WriteFact> {
-        let mut receivers = BTreeMap::<_, Vec<String>>::new();
-        for node in self.nodes().filter(|node| self.first_at(*node, 0).is_none()) {
-            if let Some(sent) = self.trail.sent.iter().find(|sent| self.scene.receiver(sent) == Some(node)) {
-                let alike = (self.name(sent.seen.party), unread(self.scene, sent));
-                receivers.entry(alike).or_default().push(self.name(node));
-            }
-        }
-        let fact = |((sender, delivery), receivers)| WriteFact::Undelivered { sender, receivers, delivery };
-        receivers.into_iter().take(LISTED_MAX).map(fact).collect()
-    }
-
-    /// Names the last loss of each node. A copy that the node itself has removed counts only if none is left.
-    fn losses(&self) -> Vec<WriteFact> {
-        let mut losses = Vec::from_iter(self.trail.losses());
-        losses.sort_by_key(|(_, seen, _)| Reverse(seen.time));
-        let has_copy = |party| self.trail.copies.iter().any(|copy| copy.end.is_none() && copy.seen.party == party);
-        let mut told = BTreeSet::new();
-        losses.retain(|(_, seen, removal)| (removal.is_by_disk() || !has_copy(seen.party)) && told.insert(seen.party));
-        let mut facts = Vec::new();
-        for (copy, seen, removal) in losses.into_iter().rev().take(LISTED_MAX) {
-            facts.push(WriteFact::Lost {
-                node: self.name(seen.party),
-                path: copy.path.clone(),
-                removal,
-                time: seen.time,
-            });
-        }
-        facts
-    }
-
-    /// Says whether the write had reached the node that gave the wrong answer.
-    fn at_answer(&self, answer: &Answer) -> Vec<WriteFact> {
-        let (text, time) = (clip(&answer.text, LETTERS_MAX), answer.end);
-        let Some(party) = answer.node.and_then(|node| self.scene.parties.named(node)) else {
-            let lacking = self.nodes().filter(|node| !self.is_seen_by(*node, time)).map(|node| self.name(node));
-            return vec![WriteFact::AtAnswerOfAny { answer: text, time, lacking: lacking.collect() }];
-        };
-        let (arrival, restart) = match self.first_at(party, 0) {
-            Some(first) if first <= time => (self.arrival(party, first, answer), self.restart(party, (first, time))),
-            _ => (Arrival::NotSeen, None),
-        };
-        let at_answer = WriteFact::AtAnswer { node: self.scene.label_at(party, time), answer: text, time, arrival };
-        [at_answer].into_iter().chain(restart).collect()
-    }
-
-    fn arrival(&self, party: Party, first: u64, answer: &Answer) -> Arrival {
-        let of_nodes = self.trail.arrivals(party).filter(|(_, sent)| ![Party::Clients, party].contains(&sent.party));
-        match of_nodes.min_by_key(|(time, _)| *time) {
-            Some((time, sent)) if time <= answer.end => {
-                Arrival::FromNode { node: self.name(sent.party), time, first, is_during_request: time > answer.start }
-            }
-            _ if self.requests().contains(&party) && self.nodes().count() > 1 => Arrival::OnlyFromClient,
-            _ => Arrival::At(first),
-        }
-    }
-
-    /// Names the restart in a period after which the write was not seen at a node, or else the first one.
-    fn restart(&self, party: Party, period: (u64, u64)) -> Option<WriteFact> {
-        let node = self.name(party);
-        let restarts = self.scene.records.life(&node).restarts(period);
-        let restart = *restarts.iter().min_by_key(|restart| self.first_at(party, **restart).is_some())?;
-        let read = self.trail.reads.iter().find(|(seen, _)| seen.party == party && seen.time >= restart);
-        let later = match (self.first_at(party, restart), read) {
-            (None, _) => AfterRestart::NotSeen,
-            (Some(time), Some((seen, path))) if seen.time == time => AfterRestart::Read { path: path.clone(), time },
-            (Some(time), _) => AfterRestart::Seen(time),
-        };
-        Some(WriteFact::Restarted { node, time: restart, later })
-    }
-
     /// Returns sentences on how far the steps can be trusted.
     fn notes(&self) -> Vec<String> {
         let bytes = clip(&excerpt(&self.subject.forms[0]), LETTERS_MAX);
@@ -303,7 +193,7 @@ impl Facts<'_> {
         }
         let is_unexplained = |node: &Party| {
             let receipt = self.trail.received.iter().find(|receipt| receipt.seen.party == *node);
-            self.first_at(*node, 0) != receipt.map(|receipt| receipt.seen.time)
+            self.first_at(*node) != receipt.map(|receipt| receipt.seen.time)
         };
         let nodes = Vec::from_iter(self.nodes().filter(is_unexplained).map(|node| self.name(node)));
         if !nodes.is_empty() {

@@ -254,5 +254,5 @@ fn stuck(run: &Run, evidence: &Evidence, violation: Option<&Violation>) -> Optio
         return None;
     }
     let (start, end) = decisive_outage(run, results, violation)?;
-    Some((Stuck::Nodes { outage: start }, start.midpoint(end)))
+    Some((Stuck::HalfOpen, start.midpoint(end)))
 }

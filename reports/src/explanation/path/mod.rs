@@ -77,9 +77,6 @@ pub struct Paths {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct FaultMessages {
     pub fault: u64,
-    /// The process whose connection had the message for which the fault has waited.
-    #[serde(default)]
-    pub process: Option<u32>,
     pub path: Path,
 }
 

@@ -22,7 +22,7 @@ impl Clue {
         let mut clues = named(&accusation.origin.said, output);
         if accusation.checker == PROCESSES {
             // The short numbers of a crash are mostly indexes and lengths.
-            clues.retain(|clue| !clue.is_ambiguous() && clue.text.contains(char::is_numeric));
+            clues.retain(|clue| !clue.is_ambiguous());
         }
         clues.truncate(CLUES_MAX);
         clues

@@ -70,7 +70,7 @@ impl Reading {
             }
             reading.parties.observe(&event);
             if let Some(waits) = &mut reading.waits {
-                waits.observe(&event, &reading.parties, epoch);
+                waits.observe(&event, &reading.parties);
             }
             if event.time > search.until {
                 continue;

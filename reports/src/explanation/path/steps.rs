@@ -18,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use whitewater_explain::timeline::Party;
 use whitewater_model::history::Outcome;
 
-/// A process has at most so many steps of one kind for each receiver or file, and so many again in the last exchange.
+/// A process has at most so many steps of one kind for each receiver or file, and so many again during the wrong answer.
 const REPEATS_MAX: usize = 2;
 /// A message that is read later than this, in ns, is called late.
 pub(super) const PROMPT: u64 = 10_000_000;
@@ -32,7 +32,7 @@ pub(super) struct Steps<'a> {
     pub steps: Vec<(PathStep, u64)>,
     pub left_out: u64,
     repeats: BTreeMap<(Kind, u32, String, bool), usize>,
-    /// The start of the last exchange between nodes, or else of the wrong answer.
+    /// The start of the wrong answer.
     recent: u64,
     repeats_max: usize,
 }
@@ -40,8 +40,7 @@ pub(super) struct Steps<'a> {
 impl<'a> Steps<'a> {
     pub fn of(scene: &'a Scene<'a>, subject: &Subject, trail: &Trail) -> Steps<'a> {
         let repeats_max = if subject.operation.is_some() { REPEATS_MAX } else { usize::MAX };
-        let exchange = trail.last_exchange().map(|sent| sent.seen.time);
-        let recent = exchange.or(scene.case.answer.as_ref().map(|answer| answer.start)).unwrap_or(u64::MAX);
+        let recent = scene.case.answer.as_ref().map_or(u64::MAX, |answer| answer.start);
         let mut steps =
             Steps { scene, steps: Vec::new(), left_out: trail.left_out, repeats: BTreeMap::new(), recent, repeats_max };
         for sent in &trail.sent {
@@ -197,13 +196,7 @@ impl<'a> Steps<'a> {
         let others = witness.iter().filter(|other| other.outcome == Outcome::Ok.name());
         let others = others.filter_map(|other| Answer::of(records, other));
         for Answer { end: time, node, text, .. } in case.answer.iter().cloned().chain(others) {
-            let home = records
-                .operations
-                .iter()
-                .find(|other| other.end_time == Some(time))
-                .and_then(|other| other.node.as_deref());
-            add(Fact::Answered { home: home.map(str::to_owned), node: node.map(str::to_owned), operation: text }
-                .at(time));
+            add(Fact::Answered { node: node.map(str::to_owned), operation: text }.at(time));
         }
     }
 
@@ -233,7 +226,7 @@ fn is_cut(scene: &Scene, sent: &Transfer) -> bool {
 }
 
 /// Returns the state of the link or of the receiver of a message that was not read.
-pub(super) fn unread(scene: &Scene, sent: &Transfer) -> Delivery {
+fn unread(scene: &Scene, sent: &Transfer) -> Delivery {
     let time = sent.seen.time;
     let life = scene.records.life(scene.receiver(sent).map_or("", |party| scene.parties.name(party)));
     Delivery::Unread(match life.down.iter().find(|(down, up)| *up > time && *down <= scene.until) {

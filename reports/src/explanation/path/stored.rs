@@ -14,7 +14,7 @@ const DISTINCT_BYTES: usize = 8;
 
 /// Returns whether an ID between these bytes is no part of a longer one.
 pub(super) fn is_whole(clue: &Clue, neighbours: [Option<u8>; 2]) -> bool {
-    let is_distinct = clue.text.len() >= DISTINCT_BYTES && !clue.may_be_name();
+    let is_distinct = clue.text.len() >= DISTINCT_BYTES;
     let continues = |(own, next): (u8, u8)| {
         if is_distinct { own.is_ascii_digit() && next.is_ascii_digit() } else { next.is_ascii_alphanumeric() }
     };
@@ -42,7 +42,7 @@ pub(super) fn follow(clue: &Clue, trail: &Trail, scene: &Scene) -> Option<Thread
     }
     let fault = disk_loss.as_ref().and_then(|(node, time)| scene.records.killer(node, *time));
     let faults = Vec::from_iter(fault.map(|fault| fault.id));
-    Some(Thread { clue: clue.clone(), steps: all.with_sources(), faults, disk_loss, retry: None, notes })
+    Some(Thread { clue: clue.clone(), steps: all.with_sources(), faults, retry: None, notes })
 }
 
 /// Adds to a thread of messages the first write of its ID that a disk has lost, with that loss and its fault.
@@ -56,7 +56,6 @@ pub(super) fn add_disk_loss(thread: &mut Thread, trail: &Trail, scene: &Scene) {
     }
     let fault = scene.records.killer(&node, loss.time).map(|fault| fault.id);
     thread.faults.extend(fault.filter(|id| !thread.faults.contains(id)));
-    thread.disk_loss = Some((node, loss.time));
 }
 
 /// Returns the write and its loss.

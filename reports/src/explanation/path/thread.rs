@@ -25,9 +25,6 @@ pub struct Thread {
     pub steps: Vec<PathStep>,
     /// The faults that have hit one of its messages or a process that was working on it, or have lost it in a file.
     pub faults: Vec<u64>,
-    /// The first node whose disk has lost a write of the ID, and the time of that loss.
-    #[serde(default)]
-    pub disk_loss: Option<(String, u64)>,
     #[serde(default)]
     pub retry: Option<Retry>,
     pub notes: Vec<String>,
@@ -107,7 +104,7 @@ impl Thread {
         for Candidate { call, repeats, .. } in shown.iter().take(CALLS_MAX) {
             steps.extend(call.steps(scene, Some(clue), repeats.is_some()));
         }
-        Some(Thread { clue: clue.clone(), steps, faults, disk_loss: None, retry, notes })
+        Some(Thread { clue: clue.clone(), steps, faults, retry, notes })
     }
 }
 

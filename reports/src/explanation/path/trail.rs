@@ -9,8 +9,6 @@ use whitewater_model::disk::{Extent, FileOperation, FileRecord, RecordedCall};
 
 /// The greatest number of sightings of a subject that are kept for each party.
 const SIGHTINGS_MAX: usize = 3000;
-/// A message that follows the one before it within this time, in ns, belongs to the same exchange.
-const EXCHANGE_GAP: u64 = 50_000_000;
 
 #[derive(Clone)]
 pub(super) struct Sighting {
@@ -95,8 +93,10 @@ pub(super) struct Tracker {
 
 impl Tracker {
     pub fn new(subjects: &[Subject]) -> Tracker {
-        let trail =
-            |subject: &Subject| Trail { start: subject.operation.map_or(0, |it| it.call_time), ..Trail::default() };
+        let trail = |subject: &Subject| Trail {
+            start: subject.operation.map_or(0, |write| write.call_time),
+            ..Trail::default()
+        };
         Tracker {
             scanner: Scanner::new(subjects.iter().map(|subject| &subject.forms[..])),
             trails: subjects.iter().map(trail).collect(),
@@ -264,13 +264,6 @@ impl Trail {
     /// Returns when a party has read each message, with its sending.
     pub fn arrivals(&self, party: Party) -> impl Iterator<Item = (u64, &Sighting)> {
         self.sent.iter().filter_map(move |sent| Some((sent.read.filter(|(_, to)| *to == party)?.0, &sent.seen)))
-    }
-
-    /// Returns the first message of the last exchange, if a node and no client has begun that. Only messages to nodes count.
-    pub fn last_exchange(&self) -> Option<&Transfer> {
-        let to_nodes = Vec::from_iter(self.sent.iter().filter(|sent| matches!(sent.read, Some((_, Party::Node(_))))));
-        let last = to_nodes.chunk_by(|one, next| next.seen.time - one.seen.time < EXCHANGE_GAP).next_back()?;
-        Some(last[0]).filter(|first| first.seen.party != Party::Clients)
     }
 
     pub fn sightings(&self) -> impl Iterator<Item = &Sighting> {

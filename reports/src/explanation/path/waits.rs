@@ -6,8 +6,6 @@ use std::collections::BTreeMap;
 use whitewater_explain::timeline::{Action, Event, Flow, FlowId, Parties, Party, WaitingThread, excerpt};
 
 const SENTENCES_MAX: usize = 6;
-/// A wait that begins within this time of an outage, in ns, may be its cause.
-const AT_OUTAGE: u64 = 500_000_000;
 const EXCERPT_BYTES: usize = 48;
 
 /// The processes whose waits bear on a failure.
@@ -15,8 +13,6 @@ const EXCERPT_BYTES: usize = 48;
 pub(super) enum Stuck {
     /// This one with its descendants.
     Family(u32),
-    /// In an outage that began at this time.
-    Nodes { outage: u64 },
     /// The threads of nodes that wait at a connection which they have opened, and which the other side has lost.
     HalfOpen,
 }
@@ -41,7 +37,7 @@ impl Waits {
         Waits { stuck, since, states: BTreeMap::new(), last_sent: BTreeMap::new() }
     }
 
-    pub fn observe(&mut self, Event { time, process, action, .. }: &Event, parties: &Parties, epoch: u64) {
+    pub fn observe(&mut self, Event { time, process, action, .. }: &Event, parties: &Parties) {
         match action {
             Action::Send(flow, bytes) => {
                 self.last_sent.insert(flow.id, (*time, excerpt(&bytes[..bytes.len().min(EXCERPT_BYTES)])));
@@ -51,12 +47,6 @@ impl Waits {
                 let mut forgotten = forgotten.clone();
                 let threads = match self.stuck {
                     Stuck::Family(root) if parties.descends_from(*process, root) => threads.clone(),
-                    Stuck::Nodes { outage } if parties.of(*process) != Party::Clients => {
-                        let is_new = |thread: &&WaitingThread| {
-                            thread.since.abs_diff(epoch + outage) < AT_OUTAGE && thread.since > epoch
-                        };
-                        blocked(threads.iter().filter(is_new))
-                    }
                     Stuck::HalfOpen if parties.of(*process) != Party::Clients => {
                         forgotten.retain(|flow| flow.id.is_from_opener());
                         threads
@@ -112,18 +102,10 @@ impl Waits {
         sentences.truncate(SENTENCES_MAX);
         sentences.extend((more > 0).then(|| format!("{} left out.", plural(more, "other wait is", "other waits are"))));
         if !matches!(self.stuck, Stuck::Family(_)) && !sentences.is_empty() {
-            sentences.push("Idle threads and unused connections look the same.".to_owned());
+            sentences.push("An unused connection looks the same.".to_owned());
         }
         sentences
     }
-}
-
-/// Returns the first thread of a server that waits for a connection which it has opened, and the first at a lock. Its other
-/// threads wait for requests, or behind these.
-fn blocked<'a>(threads: impl Iterator<Item = &'a WaitingThread> + Clone) -> Vec<WaitingThread> {
-    let at_connection = threads.clone().filter(|thread| thread.flow.is_some_and(|flow| flow.id.is_from_opener()));
-    let at_lock = threads.filter(|thread| thread.call == "futex").min_by_key(|thread| thread.since);
-    at_connection.min_by_key(|thread| thread.since).into_iter().chain(at_lock).cloned().collect()
 }
 
 impl State {

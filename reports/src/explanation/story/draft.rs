@@ -29,8 +29,8 @@ const REACTIONS_MAX: usize = 2;
 /// A shorter fault, in ns, is told as one moment.
 const MOMENT: u64 = 10_000_000;
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Rank {
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Rank {
     Essential,
     Useful,
     Minor,
@@ -133,15 +133,11 @@ impl<'a> Draft<'a> {
             return;
         }
         for step in &crash.steps {
-            let rank = match (step.kind, crash.tie) {
-                (StepKind::Acknowledgement, _) => Rank::Essential,
-                (StepKind::Operation, Tie::Suspect) if step.is_suspect => Rank::Essential,
-                (StepKind::Operation, Tie::Suspect) if step.is_in_suspect_file => Rank::Useful,
-                (StepKind::Operation, Tie::Call) if step.is_central => Rank::Essential,
-                (StepKind::Operation, Tie::Call) if step.is_next_to_central => Rank::Useful,
-                _ => continue,
-            };
-            self.add(rank, step.told(&crash.node));
+            match (step.kind, step.rank) {
+                (StepKind::Acknowledgement, _) => self.add(Rank::Essential, step.told(&crash.node)),
+                (_, Some(rank)) if crash.tie != Tie::Loss => self.add(rank, step.told(&crash.node)),
+                _ => {}
+            }
         }
         let incident = &crash.incidents[crash.focus];
         if incident.is_restart {
@@ -173,7 +169,6 @@ impl<'a> Draft<'a> {
         let Some(time) = operation.end_time else { return };
         let fact = Fact::Operation {
             who: self.records.node_of(operation).map(|node| self.who(node, time)),
-            home: operation.node.as_deref().map(str::to_owned),
             text: text.to_owned(),
             outcome: operation.outcome,
         };

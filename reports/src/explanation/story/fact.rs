@@ -48,7 +48,7 @@ impl fmt::Display for Who {
 }
 
 /// Whether the receiver of a message has read it. Times are in ns.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Delivery {
     /// It was read at once, or nothing else is known.
     Usual,
@@ -62,7 +62,7 @@ pub enum Delivery {
     Unread(Obstacle),
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Obstacle {
     Cut,
     Paused,
@@ -151,13 +151,10 @@ pub enum Fact {
     Answered {
         node: Option<String>,
         operation: String,
-        /// The node to which its client was assigned. That need not be the one that has answered.
-        home: Option<String>,
     },
     /// The end of any other operation.
     Operation {
         who: Option<Who>,
-        home: Option<String>,
         text: String,
         outcome: Outcome,
     },
@@ -272,20 +269,13 @@ impl fmt::Display for Fact {
                 (Outcome::Fail, _, error) => write!(f, "the client took it for failed: {error}"),
                 (Outcome::Info, _, error) => write!(f, "the client gave up, with an unknown outcome: {error}"),
             },
-            Fact::Answered { node: None, operation, home: Some(home) } => {
-                write!(f, "a client of {home} got `{}`", clip(operation, LETTERS_MAX))
-            }
-            Fact::Answered { node, operation, .. } => {
+            Fact::Answered { node, operation } => {
                 write!(f, "{} answered `{}`", node.as_deref().unwrap_or("the system"), clip(operation, LETTERS_MAX))
             }
-            Fact::Operation { who, home, text, outcome } => {
+            Fact::Operation { who, text, outcome } => {
                 let end = if *outcome == Outcome::Ok { "succeeded" } else { "ended with an error" };
                 write!(f, "`{}` {end}", clip(text, LETTERS_MAX))?;
-                match (who, home) {
-                    (Some(who), _) => write!(f, " at {who}"),
-                    (None, Some(home)) => write!(f, " for a client of {home}"),
-                    (None, None) => Ok(()),
-                }
+                who.iter().try_for_each(|who| write!(f, " at {who}"))
             }
             Fact::Acknowledged { text } => write!(f, "[acknowledged] {text}"),
             Fact::FileCall { node, call, mark: Some(mark) } => write!(f, "{node}: [{}] {call}", mark.word()),

@@ -8,6 +8,7 @@ mod draft;
 mod fact;
 mod text;
 
+pub(super) use draft::Rank;
 pub(super) use fact::{Delivery, Fact, Obstacle, Payload, Who};
 
 use super::{Crash, PathStep, Paths, Records, crash::Tie, failure::Basis};

@@ -3,7 +3,7 @@
 use super::Story;
 use crate::{
     explanation::{Crash, Path, PathStep, Paths, path::FaultMessages, text::row},
-    text::{at, at_exactly, clip},
+    text::{at, at_exactly},
     wrap::{COLUMNS, wrap},
 };
 use std::collections::BTreeSet;
@@ -31,10 +31,7 @@ fn list(heading: &str, steps: &[PathStep], notes: &[String], style: Style) -> Ve
         lines.extend(row(&label, &step.text, 4));
         if shown.insert(details.clone()) {
             for text in details {
-                match style {
-                    Style::Numbered => lines.push(format!("{:INDENT$} {}", "", clip(text, COLUMNS - INDENT - 1))),
-                    Style::Detailed => lines.extend(row(&" ".repeat(INDENT), text, 3)),
-                }
+                lines.extend(row(&" ".repeat(INDENT), text, if style == Style::Numbered { 2 } else { 3 }));
             }
         }
     }
