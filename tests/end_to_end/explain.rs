@@ -19,10 +19,10 @@ fn a_violation_is_explained_by_the_fault_that_hit_its_node() {
 
     let explained: Value = serde_json::from_str(&explain(&["--format", "json"])).expect("JSON");
     let violation = &explained["violation"];
-    let (node, fault) = (&violation["node"]["name"], violation["cause"]["fault"].as_u64().expect("a fault"));
+    let first = &violation["faults"][0]["id"];
     let faults = results(&recorded)["faults"].clone();
-    let named = faults.as_array().unwrap().iter().find(|known| known["id"] == fault).expect("a fault of the run");
-    assert!(named["nodes_down"].as_array().unwrap().contains(node), "{explained:#}");
+    let named = faults.as_array().unwrap().iter().find(|known| known["id"] == *first).expect("a fault of the run");
+    assert!(named["nodes_down"].as_array().unwrap().contains(&violation["node"]["name"]), "{explained:#}");
 
     let text = explain(&[]);
     let (overview, restarts) = text.split_once("\nrestart ").expect("a restart");
@@ -74,5 +74,5 @@ fn a_node_of_a_role_without_clients_is_named_if_it_answered() {
         .replace("system.toml", "[node]\n", replica);
     system.test("--nemesis none --time-limit 2s", 1);
     let said = system.run("explain latest", 0);
-    assert!(said.contains("node n2 (replica): ") && !said.contains("likely cause"), "{said}");
+    assert!(said.contains("node n2 (replica): ") && !said.contains("n1 answered"), "{said}");
 }

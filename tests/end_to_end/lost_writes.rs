@@ -60,7 +60,7 @@ fn replays_find_the_lost_file_that_a_check_needs() {
     let page = fs::read_to_string(latest(&system.folder().join("runs")).join("report.html")).expect("a report");
     assert_has(&page, &["n1 lost the write of 2 bytes at offset 0 to ledger", r#"<g class="lost cause">"#]);
     assert_has(&page, &[r#"<td class="fact">n1: [LOST, the cause] write of 2 bytes at offset 0 to ledger"#]);
-    assert_has(&recorded, &["The failure names no ID"]);
+    assert_has(&recorded, &["unknown What replays would show"]);
 }
 
 #[test]
@@ -96,6 +96,22 @@ fn lost_data_is_not_blamed_for_a_violation_that_happens_without_the_loss() {
 
 #[test]
 #[ignore = "needs a sandbox"]
+fn a_run_on_one_cpu_is_replayed_on_all() {
+    let system = machine("", &[("serial_driver_a", DRIVER), ("eventually_a", "test -s ledger")]).faults(&[POWER]);
+    let test = system.command(&format!("test --system system.toml --deterministic --seed 1 {OPTIONS}"));
+    let allowed = fs::read_to_string("/proc/self/status").expect("a status");
+    let (_, cpus) = allowed.split_once("Cpus_allowed_list:").expect("a list");
+    let first = String::from_iter(cpus.trim_start().chars().take_while(char::is_ascii_digit));
+    let mut pinned = Command::new("taskset");
+    pinned.args(["-c", &first]).arg(test.get_program()).args(test.get_args()).current_dir(system.folder());
+    pinned.envs(test.get_envs().filter_map(|(name, value)| Some((name, value?))));
+    super::assert_exit(&pinned.output().expect("taskset starts"), 1);
+    let said = system.run("explain latest", 0);
+    assert!(said.contains("trying the run with fewer faults") && !said.contains("another machine"), "{said}");
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
 fn a_changed_program_proves_nothing() {
     let system = failed(DRIVER, "test -s ledger", POWER);
     let system = system.replace("c/serial_driver_a", "sleep 0.1", "sync; sleep 0.2");
@@ -117,7 +133,7 @@ fn a_write_that_a_full_disk_refused_is_shown() {
     );
     let said = system.run("explain latest", 0);
     assert_has(&said, &["disk fault The disk of n1", "to log: No space left on device"]);
-    assert_has(&said, &["context At 1.", "a call of n1 failed"]);
+    assert_has(&said, &["What happened", "n1: [failed] write of 2 bytes"]);
 }
 
 #[test]
@@ -141,8 +157,8 @@ fn a_short_write_is_shown_in_a_real_run_and_before_a_fault_that_hit_nothing() {
 fn a_check_that_fails_after_a_kill_is_told_with_the_last_step_before_it() {
     let kill = r#"nemesis = "kill", nodes = ["n1"], start = "1s", when = ["n1 has renamed one"], duration = "1500ms""#;
     let driver = "date +%N >new; cp new copy; mv new one; sleep 0.1; mv copy two";
-    let said = failed(driver, "cmp one two", kill).run("explain latest", 0);
-    assert_has(&said, &["context n1 went down at 1.", "after the rename of new to one", "Its disk kept all changes."]);
+    let said = failed(driver, "cmp one two", kill).briefly("explain latest --budget 1h", 0);
+    assert_has(&said, &["n1: rename of new to one", "n1 went down", "Without any fault, this failure is gone."]);
 }
 
 /// Replaces two files one after the other, and refuses to start if they differ.

@@ -1,3 +1,4 @@
 #!/bin/sh
 # An order and its entry in the outbox are committed together.
-psql -X "$DATABASE" -c "WITH placed AS (INSERT INTO orders DEFAULT VALUES RETURNING id) INSERT INTO outbox TABLE placed"
+order=$WHITEWATER_SEED
+psql -X "$DATABASE" -c "INSERT INTO orders VALUES ($order); INSERT INTO outbox VALUES ($order)"

@@ -76,17 +76,15 @@ fn a_lost_answer_leaves_its_request_executed_and_a_lost_request_does_not() {
 
 #[test]
 #[ignore = "needs a sandbox and Python"]
-fn the_fault_at_the_failed_process_is_shown_although_an_earlier_one_was_enough_in_a_replay() {
+fn the_fault_at_the_failed_process_is_tried_first() {
     let later = at_message(LOST, "n1 answers `ADD`").replace("start = '1s'", "start = '2s'");
     let system = with_driver(RETRY).faults(&[&at_message(LOST, "clients sends `ADD`"), &later]);
     system.simulate(OPTIONS, 1);
-    system.run("explain", 0);
-    let path = latest(&system.folder().join("runs")).join("faults.json");
-    let mut needed: serde_json::Value = serde_json::from_slice(&fs::read(&path).expect("a file")).expect("JSON");
-    needed["enough"] = serde_json::json!([0]);
-    needed["is_cut_short"] = false.into();
-    fs::write(path, needed.to_string()).expect("written");
-    assert_has(&system.run("explain", 0), &["the messages around message lost, as n1 answers `ADD`"]);
+    let said = system.run("explain --budget 20m", 0);
+    assert_has(
+        &said,
+        &["a replay with only the faults that hit what failed", "faults message lost, as n1 answers `ADD`"],
+    );
 }
 
 #[test]

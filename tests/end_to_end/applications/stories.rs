@@ -4,11 +4,12 @@ use super::{LOST, OPTIONS, POWER, WORKER, application, assert_has, at_message};
 use crate::{small_system::SmallSystem, stdout};
 use std::{fs::File, process::Command};
 
-/// The worker repeats a request whose answer was lost, first for job 3 and then for job 8. The check fails with these words.
+/// The worker repeats a request whose answer was lost, first for job-3 and then for job-8. The check asks for job-3, and fails
+/// with these words.
 fn failed(words: &str) -> SmallSystem {
     let worker = "connect; echo up
-for job in $(seq 14); do sleep 0.2; ask ADD $job || { connect; ask ADD $job; }; done; sleep 99";
-    let check = format!("connect; ask ADD 3; [ $REPLY = 2 ] || {{ echo '{words}'; exit 1; }}");
+for job in $(seq 14); do sleep 0.2; ask ADD job-$job || { connect; ask ADD job-$job; }; done; sleep 99";
+    let check = format!("connect; ask ADD job-3; [ $REPLY = 2 ] || {{ echo '{words}'; exit 1; }}");
     let [early, late] = ["500ms", "1500ms"].map(|start| at_message(LOST, "n1 answers `ADD`").replacen("1s", start, 1));
     let system = application(WORKER, &[("serial_driver_a", "sleep 0.5"), ("eventually_a", &check)], worker)
         .faults(&[&early, &late]);
@@ -23,12 +24,19 @@ fn story(system: &SmallSystem) -> String {
 #[test]
 #[ignore = "needs a sandbox and Python"]
 fn the_story_has_the_job_that_the_failure_names_and_only_its_fault() {
-    let said = story(&failed("job 3 ran 2 times"));
-    assert_has(
-        &said,
-        &["What happened to `job 3`", "which did not read it", "[repeated] n2 (worker) sent `ADD 3` to n1 (database)"],
-    );
-    assert!(said.matches("FAULT").count() == 1 && !said.contains("`ADD 8") && !said.contains("`ADD 13"), "{said}");
+    let said = story(&failed("job-3 ran 2 times"));
+    assert_has(&said, &["A retry: n2 (worker) sent `ADD job-3` to n1 (database) at", "What happened to `job-3`"]);
+    assert_has(&said, &["which did not read it", "[repeated] n2 (worker) sent `ADD job-3` to n1 (database)"]);
+    assert!(said.matches("FAULT").count() == 1 && !said.contains("job-8") && !said.contains("job-13"), "{said}");
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn an_id_that_the_test_has_not_sent_is_not_followed() {
+    for words in ["job-8 ran 2 times", "curl: (3) bad"] {
+        let said = story(&failed(words));
+        assert!(!said.contains("What happened to") && said.contains("names no ID that the test has sent"), "{said}");
+    }
 }
 
 #[test]

@@ -91,7 +91,7 @@ fn the_embedded_store_loses_commits_only_without_syncs() {
 fn the_worker_fails_is_repaired_and_passes() {
     let mut reader = Reader::of("application");
     reader.run(FIXED_SEARCH, &[1], &["was charged"]);
-    reader.run("--budget 15m", &[0], &["was charged", "What happened to `order ", "FAULT", "[repeated]"]);
+    reader.run("--budget 15m", &[0], &["was charged", "What happened to `", "FAULT", "[repeated]"]);
     reader.run("", &[0], &["the same faults now pass"]);
     reader.finish();
 }

@@ -68,7 +68,7 @@ fn the_guide_finds_and_repairs_the_double_charge() {
     reader.set_variable("WHITEWATER_CACHE", stack.path("cache"));
     reader.run("", &[0], &["under test", "ok commands:"]);
     reader.run(FIXED_SEARCH, &[1], &["was charged more than once"]);
-    reader.run("--budget 15m", &[0], &["What happened to `order-", "FAULT"]);
+    reader.run("--budget 15m", &[0], &["A retry: n2 (shop) sent `POST /order-", "What happened to `order-", "FAULT"]);
     reader.run("--deterministic", &[1], &["was charged more than once"]);
     reader.run("", &[0], &["the same faults now pass"]);
     reader.finish();
