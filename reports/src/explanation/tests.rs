@@ -446,7 +446,7 @@ fn a_read_of_a_set_is_not_quoted_with_a_part_of_its_elements() {
     assert_eq!(did(&run.explain("Linearizability", &[10, 500])), Some("read without 7"));
     let operations = vec![WitnessOperation::of(&run.history[1], "read → {2}".to_owned())];
     let violation = Violation::shown("Linearizability", ("k", "{}"), String::new(), Vec::new(), operations);
-    assert_eq!(did(&run.explain_violation(&violation, None)), Some("read k → [1 2]"));
+    assert_eq!(did(&run.explain_violation(&violation, None)), Some("read k → [1,2]"));
 }
 
 #[test]

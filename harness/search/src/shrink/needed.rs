@@ -213,7 +213,7 @@ mod tests {
             start_ns: id * 10,
             end_ns: id * 10 + 1,
             nodes: vec!["n1".to_owned(), "n2".to_owned()],
-            ..PlannedFault::drawn(kind, Aim::All, id, &Test::example())
+            ..PlannedFault::drawn(kind, Aim::Named, id, &Test::example())
         };
         (0..8).map(kill).collect()
     }
