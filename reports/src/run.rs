@@ -17,6 +17,7 @@ use whitewater_model::{
     memory::free_bytes,
     store::{Recorded, RunDir, read_history},
     test::RunSpec,
+    verdict::{Evidence, Judgement},
 };
 
 /// A run, as read from its folder.
@@ -57,7 +58,13 @@ impl Run {
         }
         let mut notes = Vec::new();
         let test: Option<RunSpec> = read_json(&dir.test(), &mut notes);
-        let results: Option<Results> = read_json(&dir.results(), &mut notes);
+        let mut results: Option<Results> = read_json(&dir.results(), &mut notes);
+        if let Some(results) = &mut results
+            && dir.subject().exists()
+            && let Some(judgement) = Judgement::read(dir, results)
+        {
+            results.reason = judgement.reason;
+        }
         let mut epoch = results.as_ref().map(|results| results.epoch).filter(|&epoch| epoch > 0);
         let faults = match &results {
             Some(results) => results.faults.clone(),
@@ -106,9 +113,18 @@ impl Run {
         })
     }
 
-    /// Returns the violations of all checkers with the names of the checkers, the earliest first.
+    /// Returns the violations of all checkers with the names of the checkers, the earliest first. The one for which a search has
+    /// kept the run comes before all others.
     pub fn violations(&self) -> Vec<(&str, &Violation)> {
-        self.results.as_ref().map(violations).unwrap_or_default()
+        let Some(results) = &self.results else { return Vec::new() };
+        let mut all = violations(results);
+        if self.dir.subject().exists() {
+            let evidence = Evidence::read(&self.dir, results);
+            if let Some(subject) = evidence.subject(&self.dir) {
+                all.sort_by_cached_key(|(checker, violation)| evidence.find(checker, violation) != Some(subject));
+            }
+        }
+        all
     }
 
     /// Returns the results of the checkers that say something about this test, by name.

@@ -5,15 +5,20 @@ use crate::{
     wrap::beside,
 };
 use maud::{Markup, html};
-use whitewater_model::{checker::Results, exit::Exit, store::RunDir, verdict::Reason};
+use whitewater_model::{
+    checker::Results,
+    exit::Exit,
+    store::RunDir,
+    verdict::{Judgement, Reason},
+};
 
 /// The start of a remark on a terminal.
 pub const BULLET: &str = "  - ";
 
 /// Returns the reason of a run. It has no remarks if an earlier version has stored only the sentence.
 pub fn reason_of(results: &Results, run: &RunDir) -> Reason {
-    match Reason::read(run, results) {
-        Some(reason) => reason.with(long_outages(results)),
+    match Judgement::read(run, results) {
+        Some(judgement) => judgement.parts.with(long_outages(results)),
         None => Reason::new(Headline::new(results).reason),
     }
 }

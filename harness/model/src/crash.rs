@@ -8,7 +8,9 @@ mod read;
 
 pub(crate) use defect::Defect;
 pub use defect::{has_child_with_bad_access, reports_aborted_child, reports_child_with_bad_access};
+pub(crate) use last_words::is_of_stack;
 pub use last_words::{last_words, more_telling};
+pub(crate) use marks::{body, is_log_record};
 pub use marks::{mark, mark_of_lines};
 pub use read::is_logged;
 
@@ -71,12 +73,24 @@ pub struct Report {
     /// The first line after the report.
     pub end: usize,
     kind: Kind,
+    /// The line at which the message may go on.
+    rest: usize,
+    /// The exception that names this one as its cause.
+    pub(crate) outer: Option<Message>,
+}
+
+/// A message that may have several lines.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Message {
+    pub first_line: String,
+    /// The line at which it may go on.
+    pub rest: Option<usize>,
 }
 
 impl Report {
     /// Reads the report that begins at a line.
     pub fn at(lines: &[String], at: usize) -> Option<Report> {
-        let read::Whole { kind, message, head, frames, end } = read::read(lines, at)?;
+        let read::Whole { kind, message, head, frames, end, rest, outer } = read::read(lines, at)?;
         // The first frame shows where the stack begins, even if it is the runtime's.
         let mut lines: BTreeSet<usize> =
             head.into_iter().chain(frames.first().into_iter().flat_map(|it| it.1)).collect();
@@ -97,7 +111,7 @@ impl Report {
             // The stack may run out in any function of the recursion.
             names.sort();
         }
-        Some(Report { message, frames: names, lines, end, kind })
+        Some(Report { message, frames: names, lines, end, kind, rest, outer })
     }
 
     /// Reads the report in the last output of a process that may have ended it.
@@ -117,6 +131,10 @@ impl Report {
         last
     }
 
+    pub(crate) fn whole_message(&self) -> Message {
+        Message { first_line: self.message.clone(), rest: (self.kind != Kind::Native).then_some(self.rest) }
+    }
+
     pub fn may_be_caught(&self) -> bool {
         self.kind == Kind::Exception
     }
@@ -128,7 +146,7 @@ impl Report {
 }
 
 /// Returns whether a process ends with this status without a chance to say why.
-fn is_silent(status: &str) -> bool {
+pub(crate) fn is_silent(status: &str) -> bool {
     status.starts_with("SIG") && status != "SIGABRT"
 }
 
@@ -152,7 +170,7 @@ fn signal_or_code(signal: Option<i32>, code: Option<i32>) -> String {
 
 /// Returns the lines that are neither empty nor a part of a stack.
 pub fn spoken(lines: &[String]) -> impl DoubleEndedIterator<Item = &String> {
-    lines.iter().filter(|line| !line.trim().is_empty() && !last_words::is_of_stack(line))
+    lines.iter().filter(|line| !line.trim().is_empty() && !is_of_stack(line))
 }
 
 /// Returns whether a line only says that a script ends, such as `Cleaning up...`.

@@ -158,6 +158,11 @@ impl RunDir {
     pub fn subject(&self) -> PathBuf {
         self.0.join("subject.json")
     }
+    /// Returns the path of the file that marks a run whose nodes have not come up.
+    #[doc(hidden)]
+    pub fn no_start(&self) -> PathBuf {
+        self.0.join("no-start.json")
+    }
     /// Returns the path of the events of the nodes. Only the trials of a search have it.
     pub fn events(&self) -> PathBuf {
         self.0.join("events.json")

@@ -3,7 +3,7 @@
 use super::{
     Clients, Observer, Phase, RunError, RunEvent,
     check::{facts::Progress, salvage::forget_crashes, troubles},
-    error::save,
+    error::{no_start, save},
     folder::{Folders, deleted},
     salvage,
     setup::preparation,
@@ -218,18 +218,23 @@ fn never_begun(test: &RunSpec, run: &RunDir, rules: &LogRules) -> Result<Results
 
 /// Returns the results of a run that has failed, if its programs have reported a violation before.
 fn despite(error: RunError, test: &RunSpec, run: &RunDir, rules: &LogRules) -> Result<Results, RunError> {
-    let rules = match error {
+    let full_disk = troubles::full_disk(run);
+    let rules = match &error {
         RunError::Refused(_) | RunError::Deleted { .. } => return Err(error),
         // The end and the output of a node that cannot start, or that detaches, tell of a mistake in the set-up.
-        RunError::Cluster(_) => {
+        RunError::Cluster(cause) => {
             forget_crashes(run);
+            if let Some(no_start) = no_start(cause).filter(|_| full_disk.is_none()) {
+                // The error that follows says more than one about this file would.
+                let _unsaved = save(run.no_start(), &no_start);
+            }
             &LogRules::default()
         }
         _ => rules,
     };
     let trouble = Trouble::of_harness(Harm::Nothing, error.to_string());
     let mut evidence = Evidence { troubles: vec![trouble], ..Evidence::default() };
-    evidence.troubles.extend(troubles::full_disk(run));
+    evidence.troubles.extend(full_disk);
     salvage(test, run, rules, evidence).ok().flatten().ok_or(error)
 }
 

@@ -84,7 +84,7 @@ fn is_frame(line: &str) -> bool {
 }
 
 /// Returns whether a line is a frame, or only announces a stack.
-pub(super) fn is_of_stack(line: &str) -> bool {
+pub(crate) fn is_of_stack(line: &str) -> bool {
     let words = line.trim_matches(|letter: char| !letter.is_alphabetic()).to_lowercase();
     is_frame(line)
         || line.contains(':') && ["stack trace", "stacktrace", "backtrace"].iter().any(|it| words.ends_with(it))

@@ -108,7 +108,7 @@ pub fn mark_of_lines(lines: &[String], at: usize) -> Option<&'static str> {
 }
 
 /// Returns a line without the time, the process and the place that a logger puts before it.
-pub(super) fn body(line: &str) -> &str {
+pub(crate) fn body(line: &str) -> &str {
     let mut rest = line.trim_start_matches(|letter: char| letter.is_whitespace() || letter == '\u{feff}');
     while let Some((word, after)) = rest.split_once([' ', '\t']) {
         let bare = word.trim_matches(|letter: char| !letter.is_alphanumeric());
@@ -123,6 +123,12 @@ pub(super) fn body(line: &str) -> &str {
         rest = after.trim_start();
     }
     rest
+}
+
+/// Returns whether a line begins with a time, as those of a logger do.
+pub(crate) fn is_log_record(line: &str) -> bool {
+    let prefix = &line.as_bytes()[..line.len() - body(line).len()];
+    prefix.windows(3).any(|letters| matches!(letters, [b'0'..=b'9', b':', b'0'..=b'9']))
 }
 
 /// Returns a place such as `log.c:12` without its last number.

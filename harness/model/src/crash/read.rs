@@ -1,7 +1,7 @@
 //! Reads the report that begins at a line, in the format of its runtime.
 
 use super::{
-    Kind,
+    Kind, Message,
     frame::{self, Frame},
     marks::{body, mark, mark_of_lines, ruby_exception, undefined_behaviour},
 };
@@ -22,13 +22,21 @@ pub(super) struct Whole {
     pub frames: Vec<(Frame, [usize; 2])>,
     /// The first line after the report.
     pub end: usize,
+    /// The line at which the message may go on.
+    pub rest: usize,
+    /// The exception that names this one as its cause.
+    pub outer: Option<Message>,
 }
 
 impl Whole {
     fn new(kind: Kind, message: &str, head: impl IntoIterator<Item = usize>) -> Whole {
         let head: Vec<usize> = head.into_iter().collect();
         let end = head.iter().max().map_or(0, |last| last + 1);
-        Whole { kind, message: message.trim().to_owned(), head, frames: Vec::new(), end }
+        Whole { kind, message: message.trim().to_owned(), head, frames: Vec::new(), end, rest: end, outer: None }
+    }
+
+    fn outermost(&self) -> Message {
+        self.outer.clone().unwrap_or_else(|| Message { first_line: self.message.clone(), rest: Some(self.rest) })
     }
 
     fn is_in_runtime(&self) -> bool {
@@ -180,7 +188,7 @@ fn python(lines: &[String], at: usize) -> Whole {
     if lines[said..next.end].iter().any(|line| line.contains(HANDLED)) {
         return next;
     }
-    Whole { head: next.head, end: next.end, ..whole }
+    Whole { outer: Some(next.outermost()), head: next.head, end: next.end, ..whole }
 }
 
 /// Reads the first exception of a group, as Python's `TaskGroup` raises it. All groups have the same message.
@@ -247,6 +255,7 @@ fn java(lines: &[String], at: usize, kind: Kind) -> Whole {
         let mut cause = stack(Whole::new(kind, cause, whole.head.iter().copied().chain([next])));
         // Java leaves out the frames that the cause shares with the exception around it.
         cause.head.extend(whole.frames.first().map(|(_, [line, _])| *line));
+        cause.outer = Some(whole.outermost());
         if cause.is_in_runtime() {
             cause.frames = whole.frames;
         }

@@ -2,6 +2,7 @@
 
 use super::{
     Identity, LOGS, OWN_CHECK, PROCESSES,
+    error::{error_of_command, error_of_server},
     identity::{notation::after_line, says_less},
 };
 use crate::{
@@ -39,6 +40,9 @@ pub struct Origin {
     /// The words with which a program has given the cause.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub said: String,
+    /// Its error as one line, if the start of `said` may be only a part of that, or another line.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub error: Option<String>,
     /// The signal or the exit code with which it has ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub status: Option<String>,
@@ -96,24 +100,30 @@ impl Accusation {
         !has_two_ends && (one.covers(other) || other.covers(one))
     }
 
-    /// Returns the name of a failed command with its message, if it has printed one.
+    /// Returns the name of a failed command or of a crashed node with its error, if it has printed one.
     pub(super) fn in_own_words(&self) -> Option<String> {
-        let Identity::Command { command, message } = &self.origin.identity else { return None };
-        let mut lines = self.origin.said.lines();
+        let Origin { identity, node, said, error, .. } = &self.origin;
+        let mut lines = said.lines();
         let last = lines.next()?;
-        let is_cause =
-            |before: &&str| *message == after_line(&masked(last), &masked(before)) && says_less(last, before);
-        Some(format!("{command} failed: {}", lines.next().filter(is_cause).unwrap_or(last).trim()))
+        match (identity, node) {
+            (Identity::Command { command, message }, _) => {
+                let is_cause =
+                    |before: &&str| *message == after_line(&masked(last), &masked(before)) && says_less(last, before);
+                let line = error.as_deref().or(lines.next().filter(is_cause)).unwrap_or(last);
+                Some(format!("{command} failed: {}", line.trim()))
+            }
+            (Identity::Crash { .. }, Some(node)) if self.checker == PROCESSES => {
+                // The last line of a node may be any line of its log.
+                let line = error.as_deref().or(identity.has_message().then_some(last))?;
+                Some(format!("{node} crashed: {}", line.trim()))
+            }
+            _ => None,
+        }
     }
 
     /// Returns what broke in one sentence, with the words of the program if it has given any.
     pub fn headline(&self) -> String {
-        match (&self.origin.identity, &self.origin.node, self.origin.said.lines().next()) {
-            (Identity::Crash { .. }, Some(node), Some(line)) if self.checker == PROCESSES => {
-                format!("{node} crashed: {}", line.trim())
-            }
-            _ => self.in_own_words().unwrap_or_else(|| self.summary.clone()),
-        }
+        self.in_own_words().unwrap_or_else(|| self.summary.clone())
     }
 
     pub fn sentence(&self) -> String {
@@ -128,6 +138,7 @@ impl Origin {
             node: node.map(str::to_owned),
             process: None,
             said: String::new(),
+            error: None,
             status: None,
             control: None,
         }
@@ -149,7 +160,11 @@ impl Origin {
 
     /// Returns this origin for a process that has ended with this status and this last output.
     pub fn ended(self, process: Option<u32>, status: &str, output: &[String]) -> Origin {
-        Origin { process, said: crash::cause_given(output, status), status: Some(status.to_owned()), ..self }
+        let error = match self.identity {
+            Identity::Crash { .. } => error_of_server(output, status),
+            _ => error_of_command(output, status),
+        };
+        Origin { process, said: crash::cause_given(output, status), error, status: Some(status.to_owned()), ..self }
     }
 }
 

@@ -53,7 +53,7 @@ const OF_RUNTIMES: [&str; 21] = [
 const OF_WEB_SERVERS: [&str; 5] =
     ["Internal Server Error", "Bad Gateway", "Service Unavailable", "Temporarily Unavailable", "Gateway Time"];
 /// Python says this if a child process has failed. That process has given the cause before.
-const FAILED_CHILD: &str = "returned non-zero exit status";
+pub(super) const FAILED_CHILD: &str = "returned non-zero exit status";
 /// Words with which any failure may be announced.
 const USUAL_WORDS: &str = "the a test check command assertion error fail failed failure exit exited with code status";
 
@@ -320,7 +320,7 @@ fn is_telling(message: &str) -> bool {
 }
 
 /// Returns the number of words that are not usual for any failure.
-fn own_words(message: &str) -> usize {
+pub(super) fn own_words(message: &str) -> usize {
     let words = message.split(' ').filter(|word| word.contains(char::is_alphabetic));
     let is_usual = |word: &str| {
         let word = word.trim_matches(|letter: char| !letter.is_alphabetic());

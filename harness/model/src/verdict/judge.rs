@@ -19,7 +19,7 @@ use crate::{
     exit::Exit,
     symptom::RECOVERY,
 };
-use std::cmp::Reverse;
+use std::{cmp::Reverse, mem};
 
 const BEYOND: &str = "beyond the contract: losses are expected";
 
@@ -36,9 +36,25 @@ pub struct Judgement {
 }
 
 pub fn judge(evidence: &Evidence) -> Judgement {
-    let (exit, decided) = decide(evidence);
+    judge_for(evidence, None)
+}
+
+/// As [`judge`], with the reason that a reader looks for in a run that was kept for this accusation.
+pub(super) fn judge_for(evidence: &Evidence, subject: Option<&Accusation>) -> Judgement {
+    let (exit, mut decided) = decide(evidence);
+    let mut leading = first_violation(evidence);
+    if let Some(subject) = subject.filter(|subject| evidence.excuse(subject).is_none()) {
+        let sentence = subject.sentence();
+        decided.remarks.retain(|remark| *remark != sentence);
+        let usual = mem::replace(&mut decided.line, sentence);
+        let explains_exit = exit == if subject.is_limit() { Exit::Gate } else { Exit::Violation };
+        if !explains_exit {
+            decided.remarks.insert(0, usual);
+        }
+        leading = Some(subject);
+    }
     let reason = sentence(evidence, exit, &decided);
-    let parts = parts(evidence, exit, decided);
+    let parts = parts(evidence, exit, decided, leading);
     let gaps = evidence.gaps.iter().map(|gap| gap.sentence.clone());
     let troubles = evidence.troubles.iter().map(|trouble| trouble.sentence.clone());
     let excused = evidence.accusations.iter().filter_map(|it| not_counted(it, evidence));
@@ -153,9 +169,9 @@ fn sentence(evidence: &Evidence, exit: Exit, decided: &Reason) -> String {
     as_promised(evidence, sentence)
 }
 
-/// As [`sentence`], in parts. The message of a failed command says more than its exit status, and replaces it.
-fn parts(evidence: &Evidence, exit: Exit, decided: Reason) -> Reason {
-    let line = first_violation(evidence).and_then(Accusation::in_own_words).unwrap_or(decided.line);
+/// As [`sentence`], in parts. The error of a failed program says more than its exit status, and replaces it.
+fn parts(evidence: &Evidence, exit: Exit, decided: Reason, leading: Option<&Accusation>) -> Reason {
+    let line = leading.and_then(Accusation::in_own_words).unwrap_or(decided.line);
     Reason::new(as_promised(evidence, line))
         .with(decided.remarks)
         .with(is_loss_expected(evidence, exit).then(|| BEYOND.to_owned()))

@@ -17,6 +17,7 @@ mod accusation;
 mod after_checks;
 mod earlier;
 mod end;
+mod error;
 mod gap;
 mod identity;
 mod judge;
@@ -33,6 +34,7 @@ mod trouble;
 
 pub use accusation::{Accusation, InControlRun, Judged, MESSAGES, Origin};
 pub use end::{End, EndFacts, FailedTest, excused_commands, has_outcome, summary_of_commands};
+pub use error::{error_of_server, reported_error};
 pub use gap::{Gap, GapKind, Weight};
 pub use identity::{
     Identity,
@@ -45,7 +47,7 @@ pub use retry::{Retry, RetryOutcome, Slowdown};
 pub use rule::Rule;
 pub use sample::Sample;
 pub use shortfall::{DamageAt, RecoveryFailure, Shortfall};
-pub use stored::save_subject;
+pub use stored::{NoStart, save_subject};
 pub use topic::Topic;
 pub use trouble::{Harm, Trouble, TroubleKind};
 

@@ -1,6 +1,6 @@
 //! The evidence in the folder of a run.
 
-use super::{Accusation, Evidence, Identity, InControlRun, Reason, judge};
+use super::{Accusation, Evidence, Identity, InControlRun, Judgement, judge, judge::judge_for};
 use crate::{
     checker::Results,
     store::{RunDir, Subject, read_json, replace_json},
@@ -22,11 +22,20 @@ pub fn save_subject(run: &RunDir, subject: Subject, identity: &Identity) -> io::
     replace_json(&run.subject(), &Kept { subject, identity: Some(identity.clone()) })
 }
 
-impl Reason {
-    /// Reads the reason of the run with these results. Returns `None` if the run has no evidence that leads to them.
-    pub fn read(run: &RunDir, results: &Results) -> Option<Reason> {
-        let judgement = judge(&read_json(&run.evidence()).ok()?);
-        (judgement.reason == results.reason).then_some(judgement.parts)
+/// The contents of `no-start.json`. The run has it if a node has not come up, and nothing points to Whitewater or the machine.
+#[derive(Serialize, Deserialize)]
+pub struct NoStart {
+    /// A sentence with the node's error, if it has given one.
+    pub error: Option<String>,
+}
+
+impl Judgement {
+    /// Judges the run with these results again. If a search has kept it for one accusation, that is its reason. Returns `None`
+    /// if the run has no evidence that leads to the results.
+    pub fn read(run: &RunDir, results: &Results) -> Option<Judgement> {
+        let evidence: Evidence = read_json(&run.evidence()).ok()?;
+        let judgement = judge_for(&evidence, evidence.subject(run));
+        (judgement.reason == results.reason || judge(&evidence).reason == results.reason).then_some(judgement)
     }
 }
 

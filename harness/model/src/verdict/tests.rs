@@ -21,7 +21,7 @@ fn accusation() -> impl Strategy<Value = Accusation> {
     let origin = (identity(), node(), option::of(1..4u32), option::of(select(&PATHS[..])));
     (select(&CHECKERS[..]), option::of(0..9u64), origin).prop_map(|(checker, time, (identity, node, process, path))| {
         let said = path.map(|path| format!("cannot open {path}: no such file")).unwrap_or_default();
-        let origin = Origin { identity, node, process, said, status: None, control: None };
+        let origin = Origin { identity, node, process, said, error: None, status: None, control: None };
         Accusation { checker: checker.to_owned(), property: String::new(), summary: String::new(), time, origin }
     })
 }
