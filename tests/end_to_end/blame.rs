@@ -219,3 +219,55 @@ fn a_missing_module_is_a_mistake_in_the_set_up_and_a_handled_call_excuses_nothin
     needy.replace("c/eventually_a", "exec ", "").test(options, 255);
     python("import os\ntry: os.pidfd_open(os.getpid())\nexcept OSError: pass\nassert 1 == 2").test(options, 1);
 }
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_crash_at_the_start_is_the_headline_and_no_failure_of_whitewater() {
+    let crash = "printf 'ERROR:  no group\\nDETAIL:  It has changed.\\n' >&2; exit 1";
+    let headline = "n1 did not start: ERROR: no group; DETAIL: It has changed.";
+    let in_one_line = |said: String| Vec::from_iter(said.split_whitespace()).join(" ");
+    assert!(in_one_line(server(crash, "").simulate("--nemesis none", 255)).contains(&format!("error: {headline}")));
+
+    let count = "echo >>starts; test $(($(wc -l <starts) % 3)) = 0";
+    let system = server(&format!("if {count}; then {crash}; fi; echo up; exec sleep 999"), "");
+    let search = "search --system system.toml --deterministic --nemesis pause --trials 4 --jobs 1 --seed 1";
+    let said = in_one_line(system.run(search, 255));
+    assert!(
+        said.contains(headline) && said.contains("a node did not start") && !said.contains("of Whitewater"),
+        "{said}"
+    );
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn the_page_and_the_reason_of_each_finding_have_its_own_failure() {
+    let system =
+        server("echo ERROR no metrics; echo ERROR no quorum; echo up; exec sleep 999", "logs.violations = ['ERROR']");
+    system.run("search --system system.toml --deterministic --seed 1 --jobs 1 --nemesis none --fail-fast", 1);
+    let findings = json(&system.folder().join("runs/search/search.json"))["findings"].clone();
+    for (position, line) in ["no metrics", "no quorum"].into_iter().enumerate() {
+        assert!(findings[position]["summary"].to_string().contains(line), "{findings}");
+        let run = format!("runs/search/findings/{}/run", findings[position]["number"]);
+        let page = fs::read_to_string(system.folder().join(&run).join("report.html")).expect("a page");
+        let headline = page.split_once("</h1>").and_then(|(_, rest)| rest.split_once("</p>")).expect("a reason").0;
+        assert!(headline.contains(line), "{headline}");
+        let explained = system.command(&format!("explain {run} --format json")).output().expect("the program starts");
+        let explained: Value = serde_json::from_slice(&explained.stdout).expect("JSON");
+        assert!(explained["reason"].to_string().contains(line), "{explained}");
+    }
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn one_message_after_kills_at_two_files_is_two_findings() {
+    let check =
+        "for file in jobs owners; do test ! -e $file || test -s $file || { echo a job was lost; exit 1; }; done";
+    // It must not repair the loss.
+    let driver = format!("({check}) || exit 0; echo x >jobs; echo x >owners; sleep 0.5");
+    let system = machine("", &[("serial_driver_a", &driver), ("eventually_a", check)]);
+    let options = "--deterministic --nemesis kill --sources crash-points --trials 14 --jobs 1 --seed 1";
+    let said = system.run(&format!("search --system system.toml {options}"), 1);
+    for part in ["2 findings in", "kill n1, at a write of `jobs`", "kill n1, at a write of `owners`"] {
+        assert!(said.contains(part), "{said}");
+    }
+}

@@ -80,7 +80,8 @@ fn a_warning_in_a_simulation_reaches_the_results_of_a_test_and_the_output_of_a_s
     let warning = "no program reported `setup_complete`";
     assert_says(&system, "--nemesis none", 0, &[warning]);
     assert!(system.results()["warnings"].to_string().contains(warning));
-    assert!(system.run(SEARCH, 0).contains(&format!("in a trial: {warning}")));
+    let said = system.run(SEARCH, 0);
+    assert!(["trial", "trials"].iter().any(|noun| said.contains(&format!(" {noun}: {warning}"))), "{said}");
 }
 
 #[test]

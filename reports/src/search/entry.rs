@@ -1,4 +1,4 @@
-//! Groups the findings that a reader would take for one bug. Each keeps its number, its run and its place in an accept file.
+//! The words for a finding and for its further symptoms.
 
 use crate::{
     fault_row::named,
@@ -10,8 +10,10 @@ use std::{
     collections::BTreeSet,
     path::{Path, PathBuf},
 };
+use whitewater_engine::nemesis::{StepPlace, StruckStep};
 use whitewater_model::{
     checker::Results,
+    history::Fault,
     labels::NodeLabels,
     store::{RunDir, read_json},
     verdict::Evidence,
@@ -23,6 +25,8 @@ use whitewater_search::{
 
 /// The number of faults that an entry names.
 const FEW_FAULTS: usize = 4;
+/// The same for its further symptoms.
+const FEW_SYMPTOMS: usize = 3;
 
 /// A case of a finding.
 #[derive(Clone, Copy)]
@@ -33,43 +37,26 @@ pub(super) struct Member<'a> {
 
 pub(super) struct Entry<'a> {
     pub first: Member<'a>,
-    pub others: Vec<(Member<'a>, Relation)>,
+    pub others: Vec<Member<'a>>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Relation {
-    Symptom,
-    SameMessage,
-    SameTrial,
-}
-
-pub(super) fn entries(findings: &[Finding]) -> Vec<Entry<'_>> {
-    let mut entries = Vec::<Entry>::new();
-    for finding in findings {
-        let members = (0..finding.cases.len()).map(|position| Member { finding, position });
-        match entries.iter_mut().find_map(|entry| Some((relation(entry.first.finding, finding)?, entry))) {
-            Some((relation, entry)) => entry.others.extend(members.map(|member| (member, relation))),
-            None => entries.push(Entry {
-                first: Member { finding, position: 0 },
-                others: members.skip(1).map(|member| (member, Relation::Symptom)).collect(),
-            }),
-        }
+impl<'a> Entry<'a> {
+    pub fn of(finding: &'a Finding) -> Entry<'a> {
+        let others = (1..finding.cases.len()).map(|position| Member { finding, position }).collect();
+        Entry { first: Member { finding, position: 0 }, others }
     }
-    entries
-}
 
-fn relation(first: &Finding, other: &Finding) -> Option<Relation> {
-    // An interleaving fails by itself, whatever else its trial has shown.
-    if first.is_accepted != other.is_accepted || [first, other].iter().any(|it| it.first().identity.case().is_some()) {
-        None
-    } else if first.first().identity.has_same_message(&other.first().identity) {
-        Some(Relation::SameMessage)
-    } else {
-        // All violations of a trial are noted at one time.
-        let is_same_trial = first.first_s > 0.0 && first.first_s == other.first_s;
-        // An entry shows only the faults of its first member, which would hide that another one needs none.
-        let [needs_faults, other_needs_faults] = [first, other].map(|it| !it.first().signature.nemeses.is_empty());
-        (is_same_trial && (other_needs_faults || !needs_faults)).then_some(Relation::SameTrial)
+    /// Returns the few other symptoms that tell a reader the most. One that is not accepted may be all that fails the search.
+    pub fn notable(&self) -> Vec<Member<'a>> {
+        let mut others = self.others.clone();
+        others.sort_by_key(|member| (member.case().is_accepted, !member.begins_part()));
+        let mut shown = vec![self.first];
+        for member in others {
+            if shown.len() <= FEW_SYMPTOMS && !shown.iter().any(|known| member.repeats(known)) {
+                shown.push(member);
+            }
+        }
+        shown.split_off(1)
     }
 }
 
@@ -86,36 +73,64 @@ impl Member<'_> {
         self.finding.headline(search, self.position) + if self.case().is_accepted { " (accepted)" } else { "" }
     }
 
-    /// Returns its headline below that of the first member.
-    pub fn subheading(&self, relation: Relation, first: &Member, search: &Path) -> String {
-        let number = self.finding.number;
-        let label = match relation {
-            Relation::Symptom => "also".to_owned(),
-            Relation::SameMessage => format!("also, as finding {number}"),
-            Relation::SameTrial => format!("finding {number}, first seen in the same trial"),
-        };
-        let [own, known] = [self, first].map(|member| member.case());
-        let is_alike = own.observed.identity.has_same_message(&known.observed.identity)
-            && (&own.observed.variant, own.is_accepted) == (&known.observed.variant, known.is_accepted);
-        format!(
-            "{label}: {}",
-            if is_alike { "the same message in another context".to_owned() } else { self.headline(search) }
-        )
+    /// Returns the finding as which the search has shrunk it.
+    pub fn part(&self) -> &Finding {
+        self.finding.part_of(self.position).0
     }
 
-    /// Only the first case of a finding is shrunk.
+    /// Only the first case of a part is shrunk.
+    pub fn begins_part(&self) -> bool {
+        self.finding.part_of(self.position).1 == 0
+    }
+
+    fn is_same_failure(&self, other: &Member) -> bool {
+        let [own, known] = [self, other].map(|member| &member.case().observed.identity);
+        (own == known || own.has_same_message(known)) && self.case().is_accepted == other.case().is_accepted
+    }
+
+    fn repeats(&self, other: &Member) -> bool {
+        let has_same_variant = self.case().observed.variant == other.case().observed.variant;
+        self.is_same_failure(other) && has_same_variant && self.part().number == other.part().number
+    }
+
+    /// Returns its headline below that of the first member. Of the same failure, it says only what differs.
+    pub fn subheading(&self, first: &Member, search: &Path) -> String {
+        if !self.is_same_failure(first) || self.repeats(first) {
+            return format!("also: {}", self.headline(search));
+        }
+        let mut words = vec!["also".to_owned()];
+        let variant = self.case().observed.variant.as_ref();
+        if variant != first.case().observed.variant.as_ref() {
+            words.extend(variant.map(|name| format!("in the variant {name}")));
+        }
+        if self.part().number != first.part().number {
+            words.push(self.faults(search).unwrap_or_else(|| "in another run".to_owned()));
+        }
+        words.join(" ")
+    }
+
     pub fn features(&self) -> Option<String> {
-        self.finding
-            .features
-            .as_ref()
-            .filter(|_| self.position == 0 && self.case().observed.identity.case().is_none())
-            .map(needs)
+        let is_shrunk = self.begins_part() && self.case().observed.identity.case().is_none();
+        self.part().features.as_ref().filter(|_| is_shrunk).map(needs)
     }
 
     /// Returns the file with the statements that prove it.
     pub fn proof(&self, search: &Path) -> Option<PathBuf> {
         let run = self.run(search);
         sql_proof::is_expected(&run, &read_json(&run.results()).ok()?).then(|| run.proof())
+    }
+
+    /// Returns words for the calls at which its faults have struck, unless these faults name them.
+    fn crash_points(&self, faults: &[Fault]) -> String {
+        let mut points = BTreeSet::new();
+        for step in self.part().steps.iter().filter(|_| self.begins_part()) {
+            if let StruckStep { place: StepPlace::File(file), call: Some(call), loses_data: false, .. } = step
+                && !faults.iter().any(|fault| fault.summary.contains(file))
+            {
+                points.insert(format!("a {} of `{file}`", call.name()));
+            }
+        }
+        if points.is_empty() { String::new() } else { format!(", at {}", listed(&Vec::from_iter(points))) }
     }
 
     /// Returns words for the faults that had begun before it in its run.
@@ -134,11 +149,14 @@ impl Member<'_> {
         let kinds = Vec::from_iter(BTreeSet::from_iter(faults.iter().map(|fault| fault.nemesis.clone())));
         let number = plural(faults.len() as u64, "fault", "faults");
         // A finding counts as shrunk once its nemeses are known.
-        let is_minimal = faults.len() == 1 || self.finding.is_shrunk && faults.len() <= FEW_FAULTS;
+        let is_minimal = faults.len() == 1 || self.part().is_shrunk && faults.len() <= FEW_FAULTS;
         let doubt = if is_minimal { "" } else { "; it may not need them all" };
         let mut words = match faults.len() {
             0 => "without a fault".to_owned(),
-            1..=FEW_FAULTS => format!("after {number}: {}{doubt}", Vec::from_iter(faults.iter().map(named)).join("; ")),
+            1..=FEW_FAULTS => {
+                let names = Vec::from_iter(faults.iter().map(named)).join("; ");
+                format!("after {number}: {names}{}{doubt}", self.crash_points(&faults))
+            }
             _ => format!("after {number} ({}){doubt}", listed(&kinds)),
         };
         let in_calls = in_named_calls(&faults, &self.headline(search));

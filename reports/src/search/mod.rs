@@ -20,7 +20,7 @@ use whitewater_model::{
     checker::{Results, Verdict},
     exit::Exit,
 };
-use whitewater_search::search::{Account, Finding, Group, MESSAGES_MAX, PRINTED_MAX, State, Undecided, printed_folder};
+use whitewater_search::search::{Account, Finding, Group, MESSAGES_MAX, PRINTED_MAX, State, printed_folder};
 
 /// Returns words such as `10 clean, 1 with a finding, 2 undecided`.
 fn ends(Account { clean, with_finding, undecided, .. }: &Account) -> String {
@@ -113,9 +113,9 @@ fn trend(state: &State) -> String {
 }
 
 /// Returns a sentence about undecided trials.
-fn undecided(kind: Undecided, Group { trials, reason, .. }: &Group) -> String {
+fn undecided(phrase: &str, Group { trials, reason, .. }: &Group) -> String {
     let first = if *trials > 1 { ", the first one" } else { "" };
-    format!("{} {}{first}: {reason}", plural((*trials).max(1), "trial", "trials"), kind.phrase())
+    format!("{} {phrase}{first}: {reason}", plural((*trials).max(1), "trial", "trials"))
 }
 
 fn warnings(state: &State) -> Vec<String> {
@@ -124,10 +124,15 @@ fn warnings(state: &State) -> Vec<String> {
         let trials = plural(trials, "trial", "trials");
         format!("{trials} had more than {MESSAGES_MAX} different lines or messages; only the first are findings")
     });
-    let reports = state.printed.iter().enumerate().map(|(position, warning)| {
-        let more = if position + 1 == PRINTED_MAX { "; further reports are not listed" } else { "" };
-        format!("{warning}; its run is in {} of this search{more}", printed_folder(Path::new(""), position).display())
+    let reports = state.printed.iter().enumerate().filter(|(position, _)| !state.is_report_of_finding(*position));
+    let reports = reports.map(|(position, warning)| {
+        let trials = plural(state.printed_counts.of(position), "trial", "trials");
+        format!(
+            "in {trials}: {warning}; its run is in {} of this search",
+            printed_folder(Path::new(""), position).display()
+        )
     });
+    let more = (state.printed.len() == PRINTED_MAX).then(|| "further reports of crashes are not listed".to_owned());
     state
         .warnings
         .iter()
@@ -136,6 +141,7 @@ fn warnings(state: &State) -> Vec<String> {
         .chain(unused)
         .chain(unlisted)
         .chain(reports)
+        .chain(more)
         .collect()
 }
 
@@ -172,23 +178,26 @@ pub fn write_junit(state: &State, path: &Path) -> Result<(), String> {
         details,
     };
     let (exit, reason) = state.verdict();
-    let groups = state.groups().into_iter().flat_map(|(kind, group)| [Some(undecided(kind, &group)), group.reproduce]);
+    let groups = state
+        .phrased_groups()
+        .into_iter()
+        .flat_map(|(_, phrase, group)| [Some(undecided(phrase, &group)), group.reproduce]);
     let details = Vec::from_iter([ends(&state.account)].into_iter().chain(groups.flatten())).join("\n");
     let whole =
         Ended { duration: Duration::from_secs_f64(state.spent_s), ..case("search".to_owned(), exit, reason, details) };
     let findings = state.findings.iter().flat_map(|finding| {
         finding.cases.iter().enumerate().map(|(position, one)| {
+            let (part, _) = finding.part_of(position);
             let variant = one.observed.variant.as_ref().map(|name| format!(", in the variant {name}"));
             // A symptom that an earlier version has stored has no case, and may not be accepted.
-            let is_accepted =
-                one.is_accepted && (finding.is_accepted || finding.cases.iter().any(|it| !it.is_accepted));
+            let is_accepted = one.is_accepted && (part.is_accepted || part.cases.iter().any(|it| !it.is_accepted));
             case(
-                finding.signature.to_string() + &variant.unwrap_or_default(),
+                part.signature.to_string() + &variant.unwrap_or_default(),
                 if is_accepted { Exit::Valid } else { finding.exit_unless_accepted() },
                 one.observed.summary.clone(),
                 [
                     finding.name_of(one),
-                    evidence(finding),
+                    evidence(part),
                     format!("the saved test {}", saved_test(finding, position)),
                     one.reproduce.clone(),
                 ]
@@ -220,20 +229,36 @@ mod tests {
     }
 
     #[test]
-    fn one_message_or_one_trial_is_one_entry_that_has_each_run() {
-        let findings = vec![
-            crash(1, "the log has no snapshot", "load", 1.0),
-            crash(2, "the peer is gone", "send", 1.0),
-            crash(3, "index out of range", "apply", 2.0),
-            crash(4, "the log has no snapshot", "restore", 3.0),
-            crash(5, "index out of range", "vote", 4.0),
-        ];
-        let state = State { findings, ..State::default() };
-        assert_eq!(Vec::from_iter(entry::entries(&state.findings).iter().map(|it| it.first.finding.number)), [1, 3, 5]);
-        for report in [brief_text(&state, Path::new("none")), page::page(&state, Path::new("none"), None)] {
-            assert!((1..=5).all(|number| report.contains(&format!("findings/{number}/run"))), "{report}");
-            assert!(report.contains("the peer is gone"), "{report}");
+    fn an_entry_shows_a_few_symptoms_and_the_page_has_all() {
+        let messages = ["no log", "no log", "no peer", "no vote", "no term", "no leader"];
+        let parts = Vec::from_iter((1..).zip(messages).map(|(number, message)| crash(number, message, "load", 1.0)));
+        let cases = Vec::from_iter(parts.iter().flat_map(|part| part.cases.clone()));
+        let findings = vec![Finding { cases, parts: parts.clone(), ..parts[0].clone() }];
+        let (state, folder) = (State { findings, ..State::default() }, Path::new("none"));
+        let brief = brief_text(&state, folder);
+        assert!(
+            brief.contains("also: no vote") && brief.contains("2 more symptoms") && !brief.contains("no term"),
+            "{brief}"
+        );
+        assert_eq!((brief.matches("✗ 1").count(), brief.matches("no log").count()), (1, 1), "{brief}");
+        for report in [text(&state, folder), page::page(&state, folder, None)] {
+            assert!((2..=6).all(|number| report.contains(&format!("findings/1/symptoms/{number}/run"))), "{report}");
         }
+    }
+
+    #[test]
+    fn a_warning_has_its_trials_and_does_not_repeat_a_finding() {
+        let findings = vec![crash(1, "the log has no snapshot", "load", 1.0)];
+        let identities =
+            [&findings[0], &crash(2, "the peer is gone", "send", 1.0)].map(|it| it.first().identity.clone());
+        let state = State {
+            printed: ["no snapshot", "no peer"].map(str::to_owned).into(),
+            printed_identities: identities.map(Some).into(),
+            printed_counts: serde_json::from_value(json!([1, 10])).expect("counts"),
+            findings,
+            ..State::default()
+        };
+        assert_eq!(warnings(&state), ["in 10 trials: no peer; its run is in warnings/2 of this search"]);
     }
 
     #[test]

@@ -2,7 +2,7 @@
 
 use super::{
     ends,
-    entry::{Entry, Member, entries},
+    entry::{Entry, Member},
     events, evidence,
     progress::Progress,
     saved_test, trend, undecided, warnings,
@@ -49,7 +49,7 @@ pub fn page(state: &State, folder: &Path, coverage: Option<&super::functions::Co
             @if !state.has_open_finding() { (Progress::of(state).bars()) }
             @if state.findings.is_empty() { (verdict::list(&reason)) }
         }
-        @for one in &entries(&state.findings) { (entry(one, folder)) }
+        @for finding in &state.findings { (entry(&Entry::of(finding), folder)) }
         h2 { "The trials" }
         p {
             "Seed " (state.seed) ", " (format!("{:.0}", state.spent_s)) " s"
@@ -61,8 +61,8 @@ pub fn page(state: &State, folder: &Path, coverage: Option<&super::functions::Co
         @if !branches.is_empty() { ul { @for line in &branches { li { (prose(line)) } } } }
         @if !state.findings.is_empty() { (verdict::list(&reason)) }
         @for warning in warnings(state) { p { (prose(&warning)) } }
-        @for (kind, group) in state.groups() {
-            p { (prose(&undecided(kind, &group))) }
+        @for (_, phrase, group) in state.phrased_groups() {
+            p { (prose(&undecided(phrase, &group))) }
             @if let Some(reproduce) = &group.reproduce { (explanation::command("", reproduce)) }
         }
         h2 { "New situations over time" }
@@ -95,8 +95,8 @@ fn entry(Entry { first, others }: &Entry, folder: &Path) -> Markup {
         article.violation.muted[first.finding.is_accepted] {
             h3 { (first.finding.number) ". " (prose(&first.headline(folder))) }
             (member(first, folder))
-            @for (other, relation) in others { details.related {
-                summary { (prose(&other.subheading(*relation, first, folder))) }
+            @for other in others { details.related {
+                summary { (prose(&other.subheading(first, folder))) }
                 (member(other, folder))
             } }
         }
@@ -122,7 +122,7 @@ fn member(member: &Member, folder: &Path) -> Markup {
         details {
             summary { "How the search found it" }
             p { (finding.name_of(member.case())) ": " (prose(&member.case().observed.summary)) }
-            p { (prose(&finding.title())) "; " (evidence(finding)) "." }
+            p { (prose(&member.part().title())) "; " (evidence(member.part())) "." }
         }
         @if member.position == 0 { @for symptom in finding.symptoms_without_case() { p { b { (symptom) } " has no saved run." } } }
     }

@@ -2,7 +2,7 @@
 
 use super::{
     branches, ends,
-    entry::{Entry, Member, entries},
+    entry::{Entry, Member},
     events, evidence, headline, page, points,
     progress::Progress,
     saved_test, sources, trend, undecided, unshrunk, warnings, worlds,
@@ -36,9 +36,9 @@ pub fn brief_text(state: &State, folder: &Path) -> String {
 }
 
 fn text_of(state: &State, folder: &Path, is_verbose: bool) -> String {
-    let mut text = String::from_iter(entries(&state.findings).iter().map(|it| entry(it, folder, is_verbose)));
-    for (kind, group) in state.groups() {
-        text += &format!("\n{}", beside("?    ", &undecided(kind, &group)));
+    let mut text = String::from_iter(state.findings.iter().map(|it| entry(&Entry::of(it), folder, is_verbose)));
+    for (_, phrase, group) in state.phrased_groups() {
+        text += &format!("\n{}", beside("?    ", &undecided(phrase, &group)));
         text.extend(group.reproduce.map(|reproduce| format!("{reproduce}\n")));
     }
     let faults = plural(state.coverage.faults.values().map(|tally| tally.worked).sum(), "fault", "faults");
@@ -81,7 +81,8 @@ fn untested(state: &State) -> Vec<String> {
     variants.chain(actions).chain([faults, workloads].concat().into_iter().map(str::to_owned)).collect()
 }
 
-fn entry(Entry { first, others }: &Entry, folder: &Path, is_verbose: bool) -> String {
+fn entry(entry: &Entry, folder: &Path, is_verbose: bool) -> String {
+    let Entry { first, others } = entry;
     let indented = |text: String| beside("     ", &text);
     let sign = format!("{} {:<2} ", if first.finding.is_accepted { '–' } else { '✗' }, first.finding.number);
     let mut text = format!("\n{}", beside(&sign, &first.headline(folder)));
@@ -97,13 +98,19 @@ fn entry(Entry { first, others }: &Entry, folder: &Path, is_verbose: bool) -> St
         text += &format!("     {command}\n");
         text += &offered_test(first, folder);
     }
-    for (member, relation) in others {
-        text += &beside("   · ", &member.subheading(*relation, first, folder));
+    let shown = if is_verbose { others.clone() } else { entry.notable() };
+    for member in &shown {
+        text += &beside("   · ", &member.subheading(first, folder));
         text += &format!("     {}\n", from_here(member.run(folder).path()).display());
         if is_verbose {
             text += &details(member);
             text += &offered_test(member, folder);
         }
+    }
+    if shown.len() < others.len() {
+        let more = plural((others.len() - shown.len()) as u64, "more symptom", "more symptoms");
+        let symptoms = first.finding.folder(folder, 0).join("symptoms");
+        text += &format!("   · {more} in {}\n", from_here(&symptoms).display());
     }
     text
 }
@@ -116,7 +123,8 @@ fn offered_test(member: &Member, folder: &Path) -> String {
 
 fn details(member: &Member) -> String {
     let (finding, case) = (member.finding, member.case());
-    let mut lines = if member.position == 0 { vec![finding.title(), evidence(finding)] } else { Vec::new() };
+    let mut lines =
+        if member.begins_part() { vec![member.part().title(), evidence(member.part())] } else { Vec::new() };
     lines.push(format!("{}: {}", finding.name_of(case), case.observed.summary));
     String::from_iter(lines.iter().map(|line| beside("     ", line))) + &case.reproduce + "\n"
 }

@@ -45,6 +45,7 @@ pub use plan::{
     point::has_hit_point,
     role::ACTION,
     schedule::earliest,
+    struck::{StepPlace, StruckStep},
 };
 pub use plan::{
     draw::{PlannedFault, plan, plan_for},

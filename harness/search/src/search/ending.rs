@@ -7,7 +7,7 @@ use super::{
     cost::Cost,
     feedback::Finished,
     judge::{Decisions, Facts, Outage, TriageStep, judge},
-    state::{End, Gap, Undecided},
+    state::{End, Gap, Group, NO_START_FOLDER, Undecided},
     task::Task,
     triage::{SourcedRun, saved},
 };
@@ -17,10 +17,11 @@ use crate::{
     nemesis::Round,
     points::Recording,
     series::{Outcome, Proposal},
-    store::RunDir,
-    verdict::Evidence,
+    store::{RunDir, read_json},
+    verdict::{Evidence, NoStart},
 };
 use std::{fs, path::Path, time::Duration};
+use whitewater_model::labels::NodeLabels;
 
 /// The time after which the statistics are saved again.
 const SAVING: Duration = Duration::from_secs(2);
@@ -56,10 +57,19 @@ impl Search<'_> {
         self.count_decisions(&task, &finished, &decisions)?;
         self.state.trial_warnings.add(&evidence.warnings);
         self.state.note_reports(&evidence, folder, &self.folder)?;
+        let violations = decisions.violations.clone();
         let end = self.pass_to_triage(&task, &finished, decisions, &source)?;
-        self.state.count(&end, task.is_drawn());
-        if let End::Undecided(kind, reason) = &end {
-            self.keep_first(*kind, reason, proposal, run.as_deref())?;
+        self.state.note_company(&violations);
+        match (&end, read_json::<NoStart>(&RunDir::new(folder).no_start())) {
+            (End::Undecided(Undecided::Failure, reason), Ok(NoStart { error })) => {
+                let error = error.map(|error| NodeLabels::of(&proposal.test).apply(&error));
+                self.count_no_start(error.as_ref().unwrap_or(reason), proposal, folder)?;
+            }
+            (End::Undecided(kind, reason), _) => {
+                self.state.count(&end, task.is_drawn());
+                self.keep_first(*kind, reason, proposal, run.as_deref())?;
+            }
+            _ => self.state.count(&end, task.is_drawn()),
         }
         let _absent = fs::remove_dir_all(out);
         // The table of moments can be large, so clean trials are saved less often.
@@ -173,12 +183,31 @@ impl Search<'_> {
         if group.reproduce.is_some() || kind == Undecided::Interrupted {
             return Ok(());
         }
-        let variant = proposal.test.variant.as_ref().map(|name| format!("in the variant {name}: "));
-        (group.reason, group.reproduce) = (variant.unwrap_or_default() + reason, Some(String::new()));
+        (group.reason, group.reproduce) = (with_variant(proposal, reason), Some(String::new()));
+        self.keep_undecided(&folder, reason, proposal, run)
+    }
+
+    fn count_no_start(&mut self, reason: &str, proposal: &Proposal, run: &Path) -> Result<(), Failure> {
+        if let Some(group) = &mut self.state.no_start {
+            group.trials += 1;
+            return Ok(());
+        }
+        let reproduce = Some(String::new());
+        self.state.no_start = Some(Group { trials: 1, reason: with_variant(proposal, reason), reproduce });
+        self.keep_undecided(&self.folder.join(NO_START_FOLDER), reason, proposal, Some(run))
+    }
+
+    fn keep_undecided(
+        &self,
+        folder: &Path,
+        reason: &str,
+        proposal: &Proposal,
+        run: Option<&Path>,
+    ) -> Result<(), Failure> {
         let Proposal { test, faults, .. } = proposal;
         let round = Round { faults: faults.clone(), length: Duration::from_millis(test.time_limit_ms) };
-        run.map_or(Ok(()), |run| saved::keep_run(run, &folder))?;
-        saved::write_test(self.variants.first(), &folder, reason, test, (&round, 1), &TestRules::ONE_RUN)
+        run.map_or(Ok(()), |run| saved::keep_run(run, folder))?;
+        saved::write_test(self.variants.first(), folder, reason, test, (&round, 1), &TestRules::ONE_RUN)
     }
 
     fn count_results(&mut self, proposal: &Proposal, outcome: &Outcome, checked: Checked) {
@@ -201,6 +230,11 @@ impl Search<'_> {
             state.coverage.features.add_trial(proposal.test.variant.as_deref(), results);
         }
     }
+}
+
+fn with_variant(proposal: &Proposal, reason: &str) -> String {
+    let variant = proposal.test.variant.as_ref().map(|name| format!("in the variant {name}: "));
+    variant.unwrap_or_default() + reason
 }
 
 pub(super) fn evidence_of(outcome: &Outcome, run: &Path) -> Evidence {

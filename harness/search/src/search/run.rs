@@ -10,7 +10,7 @@ use super::{
     judge::Stop,
     state::{Checkpoint, Gap},
     strategy::{Running, Unjudged},
-    triage::{Triage, rehearsal, saved},
+    triage::{Triage, parts, rehearsal, saved},
     variants::whole_seconds,
 };
 use crate::{
@@ -81,16 +81,18 @@ impl<'a> Search<'a> {
     /// Begins or continues the search in this folder.
     ///
     /// # Errors
-    /// If another search works there.
+    /// If another search works there, or the files of its findings cannot be moved.
     pub fn new(
         variants: &'a Variants,
         accepted: Accepted,
-        (state, folder): (State, PathBuf),
+        (mut state, folder): (State, PathBuf),
         limits: Limits,
         listener: &'a dyn Listener,
     ) -> Result<Search<'a>, Failure> {
+        let _lock = lock(&folder)?;
+        parts::scatter(&mut state, &folder)?;
         Ok(Search {
-            _lock: lock(&folder)?,
+            _lock,
             functions: Functions::of(&folder),
             checkpoint: Checkpoint::read(&folder),
             budget: Budget::new(limits, state.trials, state.spent_s),
@@ -186,7 +188,18 @@ impl<'a> Search<'a> {
         if self.state.is_finished {
             rehearsal::run(self, series)?;
         }
-        self.save()
+        self.conclude()
+    }
+
+    /// Saves the search with one finding for each bug. It must be taken up before it is saved again.
+    pub(super) fn conclude(&mut self) -> Result<(), Failure> {
+        self.save()?;
+        for numbers in parts::gather(&mut self.state, &self.folder)? {
+            for gone in &numbers[1..] {
+                self.say(&format!("finding {gone} is a symptom of finding {}", numbers[0]));
+            }
+        }
+        self.write_state()
     }
 
     /// Measures the system in the world of the present variants, and runs trials there until the budget is spent.
@@ -221,6 +234,8 @@ impl<'a> Search<'a> {
 
     /// Goes on with the findings and the doubts that an earlier search has left unfinished.
     pub(super) fn take_up(&mut self) -> Result<(), Failure> {
+        // A search can be run again after its end.
+        parts::scatter(&mut self.state, &self.folder)?;
         // An earlier version may have written other commands.
         self.state.kept(&self.folder).into_iter().for_each(|(_, command)| command.clear());
         // A trial that was killed has not used its turn. Earlier versions did not count the turns.
@@ -276,6 +291,10 @@ impl<'a> Search<'a> {
         let wide = self.accepted.too_wide(&self.state.findings, self.variants.first().usual.variant.is_some());
         self.state.warnings = left_out.chain(wide).collect();
         self.state.unused_entries = self.accepted.unused(&self.state.findings);
+        self.write_state()
+    }
+
+    fn write_state(&mut self) -> Result<(), Failure> {
         saved::name_commands(&mut self.state, &self.folder, self.variants.first().planner.start_command())?;
         self.state.save(&self.folder).map_err(|error| Failure::trouble(format!("{}: {error}", self.folder.display())))
     }

@@ -3,6 +3,7 @@
 mod accepting;
 #[allow(clippy::disallowed_types)]
 mod budget;
+mod bugs;
 mod checked;
 mod drawing;
 mod jobs;
@@ -20,7 +21,7 @@ use crate::{
     test::{RunSpec, Test},
 };
 use made_up::{Made, Stored, accepted, entries, with};
-use std::fs;
+use std::{collections::BTreeSet, fs};
 
 /// The checker, the property and the text of a violation.
 type Said = (&'static str, &'static str, &'static str);
@@ -276,7 +277,7 @@ fn two_symptoms_of_a_finding_have_two_names() {
     let mut state = Stored::of("", &[with(&[LOST])]).state();
     let mut missed = state.findings[0].first().clone();
     missed.identity = Identity::WrongAnswer { class: WrongAnswer::Missed };
-    assert_eq!(state.note(missed, &[], None, 0.0), (1, Some(1)));
+    assert_eq!(state.note(missed, (&[], &BTreeSet::new()), None, 0.0), (1, Some(1)));
     let finding = &state.findings[0];
     assert_ne!(finding.name_of(&finding.cases[0]), finding.name_of(&finding.cases[1]));
 }
@@ -291,7 +292,7 @@ fn an_entry_for_stale_answers_does_not_accept_one_that_may_be_lost() {
     let accepts =
         |state: &State| [&stale, &missed].map(|it| accepted(&entries(&state.findings)).unwrap().covers(it, &[]));
     assert_eq!(accepts(&state), [true, false]);
-    state.note(missed.clone(), &[], None, 0.0);
+    state.note(missed.clone(), (&[], &BTreeSet::new()), None, 0.0);
     assert_eq!(accepts(&state), [true, true]);
 }
 
@@ -300,14 +301,14 @@ fn an_entry_with_features_does_not_accept_a_trial_without_them() {
     let mut state = Stored::of("", &[with(&[LOST])]).state();
     let lost = state.findings.remove(0).first().clone();
     let features = ["merge", "trigger"].map(str::to_owned);
-    let (number, _) = state.note(lost.clone(), &features, None, 0.0);
+    let (number, _) = state.note(lost.clone(), (&features, &BTreeSet::new()), None, 0.0);
     let mut shrunk = state.findings.clone();
     shrunk[0].features.as_mut().unwrap().needed = features[..1].to_vec();
     let file = accepted(&entries(&shrunk)).unwrap();
     file.mark(&mut state.findings[0]);
 
-    assert_eq!(state.note(lost.clone(), &features[..1], None, 0.0), (number, None));
-    assert_eq!(state.note(lost, &features[1..], None, 0.0), (number + 1, Some(0)));
+    assert_eq!(state.note(lost.clone(), (&features[..1], &BTreeSet::new()), None, 0.0), (number, None));
+    assert_eq!(state.note(lost, (&features[1..], &BTreeSet::new()), None, 0.0), (number + 1, Some(0)));
     assert!(state.join(number + 1).is_empty());
     file.mark(&mut state.findings[1]);
     assert!(state.findings[0].is_accepted && !state.findings[1].is_accepted);
@@ -324,7 +325,7 @@ fn a_loss_with_features_does_not_hide_one_under_a_fault_without_them() {
         for order in [[0, 1], [1, 0]] {
             let mut state = State::new("mysql".to_owned(), 1);
             for (observed, features) in order.map(|position| &trials[position]) {
-                let (number, _) = state.note((*observed).clone(), features, None, 0.0);
+                let (number, _) = state.note((*observed).clone(), (features, &BTreeSet::new()), None, 0.0);
                 state.join(number);
             }
             assert_eq!(state.findings.len(), findings, "{trials:?} {order:?}");
@@ -340,7 +341,7 @@ fn with_features_another_symptom_in_another_variant_is_another_finding() {
     let numbers = [("a", "G2"), ("a", "G0"), ("b", "G2"), ("c", "G1c")].map(|(variant, property)| {
         lost.variant = Some(variant.to_owned());
         lost.symptom.property = property.to_owned();
-        state.note(lost.clone(), &["merge".to_owned()], None, 0.0).0
+        state.note(lost.clone(), (&["merge".to_owned()], &BTreeSet::new()), None, 0.0).0
     });
     assert_eq!(numbers, [2, 2, 2, 3]);
 }
@@ -352,6 +353,40 @@ fn each_report_of_a_crash_that_is_no_violation_is_a_warning_with_a_run() {
     let merged = Stored::merged(&[&Stored::of("", &said.map(printed))]);
     assert_eq!((merged.ends().0, merged.state().printed.len()), (0, 2));
     assert!(fs::read_to_string(merged.path().join("warnings/2/run/results.json")).unwrap().contains("KeyError"));
+}
+
+#[test]
+fn one_panic_is_one_warning_whatever_its_callers_and_its_error() {
+    use crate::verdict::{Evidence, Printed};
+    let search = tempfile::tempdir().unwrap();
+    let (run, mut state) = (search.path().join("trial"), State::new("raft".to_owned(), 1));
+    fs::create_dir(&run).unwrap();
+    let report = |(message, frames): &(&str, &str)| {
+        let frames = frames.split(' ').map(str::to_owned).collect();
+        let identity = Identity::Crash { message: message.to_string(), frames, status: String::new() };
+        Printed { identity, sentence: message.to_string() }
+    };
+    let (full, broken) = ("panic: cannot save the term: disk full", "panic: cannot save the term: bad sector");
+    for trial in
+        [&[(full, "save vote"), (full, "save elect")][..], &[(broken, "save append"), ("panic: no log", "save")]]
+    {
+        let evidence = Evidence { printed: trial.iter().map(report).collect(), ..Evidence::default() };
+        state.note_reports(&evidence, &run, search.path()).unwrap();
+    }
+    assert_eq!(state.printed, [full, "panic: no log"]);
+    assert_eq!([0, 1].map(|position| state.printed_counts.of(position)), [2, 1]);
+}
+
+#[test]
+fn a_node_that_does_not_start_is_no_failure_of_whitewater() {
+    let failed = Made { error: Some(Exit::Trouble), ..Made::default() };
+    let crashed = Made { no_start: Some("n1 did not start: KeyError"), ..failed.clone() };
+    let stored = Stored::of("", &[Made::default(), crashed.clone(), crashed]);
+    assert!(stored.state().verdict().1.starts_with("2 trials ended because a node did not start"));
+    let merged = Stored::merged(&[&stored, &Stored::of("", &[failed])]);
+    assert_eq!((merged.ends(), merged.state().undecided[&255].0), ((255, [1, 0, 3]), 3));
+    assert_eq!(merged.state().no_start.unwrap().reason, "n1 did not start: KeyError");
+    assert!(merged.kept("undecided/no-start") != merged.kept("undecided/failure"));
 }
 
 #[test]

@@ -12,6 +12,7 @@ pub(super) mod role;
 pub(super) mod round;
 pub(super) mod schedule;
 pub(super) mod step;
+pub(super) mod struck;
 pub(super) mod swarm;
 pub(super) mod wait;
 

@@ -2,6 +2,7 @@
 
 use crate::{
     exit::Exit,
+    nemesis::StruckStep,
     search::{Identity, Observed, Signature},
     shrink::{NeededFeatures, Symptom},
     statistics::Rate,
@@ -59,6 +60,18 @@ pub struct Finding {
     #[doc(hidden)]
     #[serde(default)]
     pub saved_tests: Vec<SavedTest>,
+    /// The steps at which faults have struck before its first case.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub steps: BTreeSet<StruckStep>,
+    /// The violations that all trials with its first case have shown. Earlier versions did not store them.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub companions: Option<BTreeSet<Identity>>,
+    /// The findings that it has gathered as one bug, with the one that it was before. `cases` has all their cases, in order.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub parts: Vec<Finding>,
     pub reproduce: String,
 }
 
@@ -124,6 +137,9 @@ impl Finding {
             faults: 0,
             rounds: 1,
             saved_tests: Vec::new(),
+            steps: BTreeSet::new(),
+            companions: None,
+            parts: Vec::new(),
             reproduce: String::new(),
             cases: vec![Case::new(observed)],
         }
@@ -164,6 +180,7 @@ impl Finding {
     pub(in crate::search) fn explains(&self, other: &Finding) -> bool {
         let fits = |one: &Finding, other: &Finding| one.can_show_as(other.first(), other.kept_features());
         self.first().explains(other.first())
+            && self.has_steps_of(other)
             && self.may_cause(other.first(), other.kept_features())
             && fits(self, other)
             && fits(other, self)
@@ -239,6 +256,10 @@ impl Finding {
     pub fn folder(&self, search: &Path, position: usize) -> PathBuf {
         let folder = search.join("findings").join(self.number.to_string());
         if position == 0 { folder } else { folder.join("symptoms").join((position + 1).to_string()) }
+    }
+
+    pub(in crate::search) fn folders(&self, search: &Path) -> Vec<PathBuf> {
+        (0..self.cases.len()).map(|position| self.folder(search, position)).collect()
     }
 
     pub fn exit(&self) -> Exit {

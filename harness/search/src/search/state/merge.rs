@@ -1,6 +1,10 @@
 //! Combines the searches of several machines into one.
 
-use crate::search::{State, functions, printed_folder, triage::saved};
+use super::NO_START_FOLDER;
+use crate::search::{
+    State, functions, printed_folder,
+    triage::{parts, saved},
+};
 use crate::{exit::Failure, simulation::pack};
 use std::{
     collections::BTreeSet,
@@ -55,13 +59,14 @@ pub fn merge(
         whole.is_finished = false;
     }
     searches.into_iter().try_for_each(|part| add(&mut whole, merged, part))?;
+    parts::gather(&mut whole, merged)?;
     saved::name_commands(&mut whole, merged, start_command)?;
     whole.save(merged).map_err(Failure::trouble)?;
     Ok(whole)
 }
 
 /// Adds a search, with copies of the trials that it has kept.
-fn add(whole: &mut State, merged: &Path, (part, folder): (State, &Path)) -> Result<(), Failure> {
+fn add(whole: &mut State, merged: &Path, (mut part, folder): (State, &Path)) -> Result<(), Failure> {
     pack::copy_store(folder, merged).map_err(|error| Failure::trouble(format!("{}: {error}", folder.display())))?;
     functions::merge(folder, merged).map_err(Failure::trouble)?;
     for (kind, _) in part.account.kinds.iter().filter(|(_, group)| group.reproduce.is_some()) {
@@ -69,24 +74,30 @@ fn add(whole: &mut State, merged: &Path, (part, folder): (State, &Path)) -> Resu
             saved::copy(&kind.folder(folder), &kind.folder(merged))?;
         }
     }
+    if part.no_start.is_some() && whole.no_start.is_none() {
+        saved::copy(&folder.join(NO_START_FOLDER), &merged.join(NO_START_FOLDER))?;
+    }
     for (position, (sentence, identity)) in part.printed.iter().zip(&part.printed_identities).enumerate() {
         let run = printed_folder(folder, position).join(saved::RUN);
         if let Some(identity) = identity
             && run.exists()
         {
-            whole.note_printed(identity, sentence, &run, merged)?;
+            whole.note_printed((identity, sentence), part.printed_counts.of(position), &run, merged)?;
         }
     }
     for suspect in part.branching.suspects.iter().filter(|suspect| !suspect.folder(merged).exists()) {
         saved::copy(&suspect.folder(folder), &suspect.folder(merged))?;
     }
-    let of_findings = Vec::from_iter(part.findings.iter().map(|finding| finding.folder(folder, 0)));
+    let of_cases = parts::take_apart(&mut part, folder);
     let of_doubts = Vec::from_iter(part.doubts.iter().map(|doubt| doubt.folder(folder)));
     let (findings, doubts, last) = (whole.findings.len(), whole.doubts.len(), whole.last_number);
     whole.add(part);
-    let findings = whole.findings[findings..].iter().map(|finding| finding.folder(merged, 0));
+    let cases = whole.findings[findings..].iter().flat_map(|finding| finding.folders(merged));
+    for (source, target) in of_cases.iter().zip(cases) {
+        saved::copy_case(source, &target)?;
+    }
     let doubts = whole.doubts[doubts..].iter().map(|doubt| doubt.folder(merged));
-    for (source, target) in of_findings.iter().zip(findings).chain(of_doubts.iter().zip(doubts)) {
+    for (source, target) in of_doubts.iter().zip(doubts) {
         saved::copy(source, &target)?;
     }
     (last + 1..=whole.last_number).try_for_each(|number| saved::join(whole, merged, number).map(drop))

@@ -3,6 +3,7 @@
 mod account;
 mod avoided;
 mod branching;
+mod bugs;
 #[allow(clippy::disallowed_methods)]
 mod checkpoint;
 mod coverage;
@@ -36,6 +37,7 @@ use super::{
 };
 use crate::{
     exit::Exit,
+    nemesis::StruckStep,
     series::Slice,
     shrink::NeededFeatures,
     span::Span,
@@ -53,6 +55,9 @@ pub const FILE: &str = "search.json";
 const VERSION: u32 = 1;
 /// The greatest time that a stored search can have taken, in seconds.
 const SPENT_MAX_S: f64 = 1e9;
+/// The folder for the first trial in which a node did not start, and the words that follow `3 trials`.
+pub(super) const NO_START_FOLDER: &str = "undecided/no-start";
+const NO_START_PHRASE: &str = "ended because a node did not start";
 
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct State {
@@ -139,7 +144,7 @@ pub struct State {
     #[serde(default)]
     pub warnings: Vec<String>,
     #[doc(hidden)]
-    #[serde(default, skip_serializing_if = "warnings::TrialWarnings::is_empty")]
+    #[serde(flatten)]
     pub trial_warnings: warnings::TrialWarnings,
     /// The warnings of trials about reports of crashes that are no violations.
     #[serde(default)]
@@ -148,6 +153,13 @@ pub struct State {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub printed_identities: Vec<Option<Identity>>,
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "warnings::TrialCounts::is_empty")]
+    pub printed_counts: warnings::TrialCounts,
+    /// The undecided trials in which a node did not start. The kinds of `account` cannot gain a variant.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub no_start: Option<Group>,
     #[doc(hidden)]
     #[serde(flatten)]
     pub gaps: gaps::Gaps,
@@ -242,6 +254,9 @@ impl State {
             }
             None => earlier::complete(&mut state, folder)?,
         }
+        if let Some(finding) = state.findings.iter().find(|finding| !finding.has_cases_of_parts()) {
+            return Err(format!("{FILE}: the `parts` of finding {} do not fit its `cases`", finding.number));
+        }
         // These trials were running when the search was killed.
         let lost = state.trials.saturating_sub(state.account.clean + state.account.with_finding);
         let lost = lost.saturating_sub(state.groups().iter().map(|(_, group)| group.trials).sum());
@@ -257,14 +272,16 @@ impl State {
     }
 
     /// Returns the position of the finding to which a violation belongs.
-    fn position_of(&self, observed: &Observed, features: &[String]) -> Option<usize> {
+    fn position_of(&self, observed: &Observed, features: &[String], steps: &BTreeSet<StruckStep>) -> Option<usize> {
         // Until a finding is shrunk, any of its nemeses may be the cause.
         let is_open = |it: &Finding| {
             let has_common = !it.first().signature.nemeses.is_disjoint(&observed.signature.nemeses);
             !it.is_shrunk && !it.is_accepted && it.first().identity.is_shown_by(&observed.identity) && has_common
         };
         let first = |fits: &dyn Fn(&Finding) -> bool| {
-            self.findings.iter().position(|it| fits(it) && it.may_cause(observed, features))
+            self.findings
+                .iter()
+                .position(|it| fits(it) && it.may_cause(observed, features) && !self.is_elsewhere(it, observed, steps))
         };
         let explains = |it: &Finding| it.first().explains(observed) && it.can_show_as(observed, features);
         let known = first(&|it| explains(it) && it.position(observed).is_some());
@@ -275,16 +292,18 @@ impl State {
     pub(super) fn note(
         &mut self,
         observed: Observed,
-        features: &[String],
+        (features, steps): (&[String], &BTreeSet<StruckStep>),
         source: Option<&str>,
         now_s: f64,
     ) -> (u32, Option<usize>) {
-        let Some(finding) = self.position_of(&observed, features).map(|position| &mut self.findings[position]) else {
+        let Some(finding) = self.position_of(&observed, features, steps).map(|position| &mut self.findings[position])
+        else {
             self.last_number += 1;
             let features =
                 (!features.is_empty()).then(|| NeededFeatures { kept: features.to_vec(), needed: Vec::new() });
             self.findings.push(Finding {
                 features,
+                steps: steps.clone(),
                 source: source.map(str::to_owned),
                 ..Finding::new(self.last_number, observed, now_s)
             });
@@ -341,6 +360,9 @@ impl State {
             }
             (kept.trials, kept.first_s) = (kept.trials + gone.trials, kept.first_s.min(gone.first_s));
             kept.is_accepted &= gone.is_accepted;
+            if let (Some(own), Some(others)) = (&mut kept.companions, &gone.companions) {
+                own.retain(|identity| others.contains(identity));
+            }
             kept.symptoms.extend(gone.symptoms.clone());
             let mut moved = Vec::new();
             for (from, case) in gone.cases.iter().enumerate() {
@@ -377,6 +399,9 @@ impl State {
         self.requires_assertions |= other.requires_assertions;
         self.coverage.merge(other.coverage);
         self.account.merge(other.account);
+        if let Some(group) = other.no_start {
+            self.no_start.get_or_insert(Group { trials: 0, ..group }).trials += group.trials;
+        }
         self.drawn += other.drawn;
         Tally::merge(&mut self.variants, other.variants);
         for (name, other) in other.sources {
@@ -405,22 +430,32 @@ impl State {
     pub(super) fn kept(&mut self, search: &Path) -> Vec<(PathBuf, &mut String)> {
         let mut kept = Vec::new();
         for finding in &mut self.findings {
-            let folders = Vec::from_iter((0..finding.cases.len()).map(|position| finding.folder(search, position)));
+            let folders = finding.folders(search);
             kept.extend(folders.into_iter().zip(finding.cases.iter_mut().map(|case| &mut case.reproduce)));
         }
         kept.extend(self.doubts.iter_mut().map(|doubt| (doubt.folder(search), &mut doubt.reproduce)));
         let groups = self.account.kinds.iter_mut();
         kept.extend(groups.filter_map(|(kind, group)| Some((kind.folder(search), group.reproduce.as_mut()?))));
+        let no_start = self.no_start.as_mut().and_then(|group| group.reproduce.as_mut());
+        kept.extend(no_start.map(|command| (search.join(NO_START_FOLDER), command)));
         kept
     }
 
     /// Returns all undecided trials. Each doubt is a group of its own.
     pub fn groups(&self) -> Vec<(Undecided, Group)> {
+        self.phrased_groups().into_iter().map(|(kind, _, group)| (kind, group)).collect()
+    }
+
+    /// As [`State::groups`], each with the words that follow `3 trials`.
+    #[doc(hidden)]
+    pub fn phrased_groups(&self) -> Vec<(Undecided, &'static str, Group)> {
         let doubts = self.doubts.iter().map(|doubt| {
             let reproduce = Some(doubt.reproduce.clone());
             (Undecided::Unconfirmed, Group { trials: doubt.trials, reason: doubt.reason(), reproduce })
         });
-        self.account.kinds.clone().into_iter().chain(doubts).collect()
+        let groups = self.account.kinds.clone().into_iter().chain(doubts);
+        let no_start = self.no_start.clone().map(|group| (Undecided::Failure, NO_START_PHRASE, group));
+        groups.map(|(kind, group)| (kind, kind.phrase(), group)).chain(no_start).collect()
     }
 
     /// Updates the fields that follow from others, and writes the file.
@@ -434,7 +469,7 @@ impl State {
             self.account.undecided += trials;
             match kind.exit() {
                 Exit::Gate => self.unconfirmed += trials,
-                exit => _ = self.undecided.insert(exit.code(), (trials, reason)),
+                exit => self.undecided.entry(exit.code()).or_insert((0, reason)).0 += trials,
             }
         }
         self.unchecked = self.gaps.sentences();

@@ -189,9 +189,9 @@ impl State {
 
     #[doc(hidden)]
     pub fn verdict_in_parts(&self) -> (Exit, Reason) {
-        let groups = self.groups();
+        let groups = self.phrased_groups();
         let trials_of = |is_wanted: &dyn Fn(Undecided) -> bool| -> u64 {
-            groups.iter().filter(|(kind, _)| is_wanted(*kind)).map(|(_, group)| group.trials).sum()
+            groups.iter().filter(|(kind, ..)| is_wanted(*kind)).map(|(.., group)| group.trials).sum()
         };
         let open = self.findings.iter().filter(|finding| !finding.is_accepted).count();
         let mut found = if open == 0 { "no finding".to_owned() } else { plural(open as u64, "finding", "findings") };
@@ -208,9 +208,10 @@ impl State {
         if of_findings == Exit::Valid && !self.is_finished {
             reasons.push((Exit::Interrupted, Reason::new(format!("not finished; {with_undecided}"))));
         }
-        reasons.extend(groups.iter().map(|(kind, _)| {
-            let trials = plural(trials_of(&|it| it == *kind).max(1), "trial", "trials");
-            (kind.exit_of_search(), Reason::new(format!("{trials} {}", kind.phrase())).with([found.clone()]))
+        reasons.extend(groups.iter().map(|(kind, phrase, _)| {
+            let alike = groups.iter().filter(|(_, other, _)| other == phrase);
+            let trials = plural(alike.map(|(.., group)| group.trials).sum::<u64>().max(1), "trial", "trials");
+            (kind.exit_of_search(), Reason::new(format!("{trials} {phrase}")).with([found.clone()]))
         }));
         let cut_short = self.gaps.trials(&Gap::CutShort);
         let unjudged = trials_of(&|kind| [Undecided::Unknown, Undecided::Nothing].contains(&kind)) + cut_short;

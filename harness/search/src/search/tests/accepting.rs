@@ -10,6 +10,7 @@ use crate::{
     test::{Ability, Commands},
     verdict::{Evidence, Retry, RetryOutcome},
 };
+use std::collections::BTreeSet;
 
 fn failure(command: &str, message: &str, nemesis: &str) -> Observed {
     let mut observed = Stored::of("", &[with(&[LOST])]).state().findings[0].first().clone();
@@ -23,7 +24,7 @@ fn failure(command: &str, message: &str, nemesis: &str) -> Observed {
 fn search_with(failures: &[Observed]) -> State {
     let mut state = State::new("store".to_owned(), 1);
     for failure in failures {
-        state.note(failure.clone(), &[], None, 0.0);
+        state.note(failure.clone(), (&[], &BTreeSet::new()), None, 0.0);
     }
     state
 }

@@ -14,6 +14,7 @@ use crate::{
     span::Span,
     store::{RunDir, read_json, replace_json},
     test::{RunSpec, Test},
+    verdict::NoStart,
 };
 use std::{cell::Cell, collections::BTreeMap, fs, path::Path, rc::Rc, sync::Arc, time::Duration};
 use whitewater_systems::raft::RaftSystem;
@@ -126,6 +127,8 @@ pub struct Made {
     pub never_begun: &'static [&'static str],
     /// The exit code of a trial that could not be run.
     pub error: Option<Exit>,
+    /// The error of a node that has not come up.
+    pub no_start: Option<&'static str>,
 }
 
 pub fn with(violations: &[Said]) -> Made {
@@ -169,6 +172,9 @@ impl Made {
         replace_json(&run.test(), test).unwrap();
         replace_json(&run.results(), &results).unwrap();
         replace_json(&run.schedule(), &Schedule::of(0, faults, &BTreeMap::new())).unwrap();
+        if let Some(error) = self.no_start {
+            replace_json(&run.no_start(), &NoStart { error: Some(error.to_owned()) }).unwrap();
+        }
         (results, run)
     }
 
@@ -253,6 +259,18 @@ impl Stored {
     }
 
     pub fn resume(&self, known: &str, act: impl FnOnce(&mut Search<'_>)) {
+        self.take_up(known, |search| {
+            act(search);
+            search.save().unwrap();
+        });
+    }
+
+    /// Ends the search, which gathers the findings of each bug.
+    pub fn conclude(&self, known: &str) {
+        self.take_up(known, |search| search.conclude().unwrap());
+    }
+
+    fn take_up(&self, known: &str, act: impl FnOnce(&mut Search<'_>)) {
         let (variants, _) = variants(&["kill"]);
         let stored = (self.state(), self.path().to_owned());
         let limits = one_job(Duration::from_secs(3600));
@@ -260,7 +278,6 @@ impl Stored {
         let mut search = Search::new(&variants, accepted(known).unwrap(), stored, limits, &user).unwrap();
         search.take_up().unwrap();
         act(&mut search);
-        search.save().unwrap();
     }
 
     pub fn state(&self) -> State {

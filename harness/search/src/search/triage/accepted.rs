@@ -206,11 +206,18 @@ impl Accepted {
 
     /// Returns the file that accepts these findings.
     pub fn of(findings: &[Finding]) -> Accepted {
-        let entries = findings.iter().filter(|finding| !finding.first().identity.is_overflow()).flat_map(|finding| {
+        let parts = findings.iter().flat_map(Finding::parts);
+        let entries = parts.filter(|finding| !finding.first().identity.is_overflow()).flat_map(|finding| {
             let variants = finding.cases.iter().map(|it| (written(finding, &it.observed), &it.observed.variant));
             BTreeSet::from_iter(variants).into_iter().map(|(identity, variant)| Entry::of(finding, identity, variant))
         });
-        Accepted { accepted: entries.collect() }
+        let mut accepted = Vec::new();
+        for entry in entries {
+            if !accepted.contains(&entry) {
+                accepted.push(entry);
+            }
+        }
+        Accepted { accepted }
     }
 
     pub(in crate::search) fn covers(&self, observed: &Observed, features: &[String]) -> bool {
@@ -235,6 +242,7 @@ impl Accepted {
 
     /// Notes which symptoms of a finding are accepted.
     pub(in crate::search) fn mark(&self, finding: &mut Finding) {
+        assert!(finding.parts.is_empty(), "each part is accepted under its own nemeses");
         let features = finding.kept_features().to_vec();
         let is_covered = |(observed, name): (Observed, String)| {
             self.accepted.iter().any(|it| it.covers(&observed, &name, &features))

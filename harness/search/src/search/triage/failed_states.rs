@@ -12,10 +12,10 @@ use crate::{
         task::Task,
     },
     series::Proposal,
-    test::CommandKind::Eventually,
+    test::{CommandKind::Eventually, RunSpec},
 };
 use serde::{Deserialize, Serialize};
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
 #[derive(Clone, Serialize, Deserialize)]
 pub(in crate::search) struct FailedState {
@@ -47,7 +47,7 @@ impl Search<'_> {
         let hung = recording.states.iter().filter(|state| state.has_hung).map(|state| (state, None));
         let walk = Trial::new(proposal.test.clone(), proposal.faults.clone());
         for (state, observed) in failed.chain(hung) {
-            if !observed.as_ref().is_some_and(|observed| self.has_found(observed, state.crash)) {
+            if !observed.as_ref().is_some_and(|observed| self.has_found(observed, state, &proposal.test)) {
                 let failed = FailedState {
                     number: self.checkpoint.failed_states.last().map_or(0, |last| last.number + 1),
                     source: source.to_owned(),
@@ -72,10 +72,17 @@ impl Search<'_> {
         self.state.gaps.set(Gap::UnconfirmedState, unconfirmed);
     }
 
-    /// Returns whether a finding has this symptom, and needs no other nemesis than that of the crash.
-    fn has_found(&self, observed: &Observed, crash: Crash) -> bool {
-        let nemesis = self.variants.of(&observed.variant).kind_for_crash(crash).map(|kind| kind.family().name);
-        let mut cases = self.state.findings.iter().flat_map(|finding| &finding.cases).map(|case| &case.observed);
+    /// Returns whether a finding has this symptom, and needs no other nemesis than that of the crash, at no other step.
+    fn has_found(&self, observed: &Observed, state: &TriedState, test: &RunSpec) -> bool {
+        let kind = self.variants.of(&observed.variant).kind_for_crash(state.crash);
+        let steps = BTreeSet::from_iter(kind.and_then(|kind| {
+            let mut fault = PlannedFault::at_once(kind, &state.passing.node, 0, test);
+            fault.await_call(&state.passing.counted(), 0);
+            fault.struck_step()
+        }));
+        let nemesis = kind.map(|kind| kind.family().name);
+        let findings = self.state.findings.iter().filter(|finding| !self.state.is_elsewhere(finding, observed, &steps));
+        let mut cases = findings.flat_map(|finding| &finding.cases).map(|case| &case.observed);
         cases.any(|it| it.is_like(observed) && it.signature.nemeses.iter().all(|name| Some(name.as_str()) == nemesis))
     }
 

@@ -3,8 +3,8 @@
 use crate::{
     checker::Results,
     exit::Failure,
-    history::Fault,
-    nemesis::{PlannedFault, Round},
+    history::{Effect, Fault},
+    nemesis::{PlannedFault, Round, StruckStep},
     search::{
         Accepted, Attempt, Case, Observed, Reduction, Search,
         triage::{
@@ -79,6 +79,13 @@ fn suspects(round: &Round, results: &Results, headline: &str, time: Option<u64>)
     parts
 }
 
+fn steps_before(struck: &[(u64, StruckStep)], observed: &Observed) -> BTreeSet<StruckStep> {
+    // The faults of a run have not caused what its control run has shown.
+    let has_faults = !observed.signature.nemeses.is_empty();
+    let before = struck.iter().filter(|(start, _)| has_faults && observed.time.is_none_or(|time| *start <= time));
+    before.map(|(_, step)| step.clone()).collect()
+}
+
 /// Leaves out the lines and messages of a trial that are too many to list. Returns whether any of them is not accepted.
 pub(in crate::search) fn thin_out(violations: &mut Vec<Observed>, features: &[String], accepted: &Accepted) -> bool {
     let (mut open, mut of_entries) = (0, BTreeMap::<usize, usize>::new());
@@ -99,8 +106,10 @@ impl Search<'_> {
     pub(in crate::search) fn note(&mut self, violations: Vec<Observed>, run: SourcedRun<'_>) -> Result<(), Failure> {
         let (mut counted, now_s) = (BTreeSet::new(), self.budget.now_s());
         let features = read_json::<RunSpec>(&RunDir::new(run.folder).test()).map(|it| it.features).unwrap_or_default();
+        let struck = if violations.is_empty() { Vec::new() } else { self.struck_steps(run.folder) };
         for observed in violations {
-            let (number, position) = self.state.note(observed, &features, run.source, now_s);
+            let steps = steps_before(&struck, &observed);
+            let (number, position) = self.state.note(observed, (&features, &steps), run.source, now_s);
             let finding = self.state.finding(number);
             finding.trials += u64::from(counted.insert(number));
             let Some(position) = position else { continue };
@@ -112,6 +121,18 @@ impl Search<'_> {
             self.join(number)?;
         }
         if counted.is_empty() { Ok(()) } else { self.save() }
+    }
+
+    /// Returns the steps at which the faults of a run have struck, each with its time.
+    fn struck_steps(&self, run: &Path) -> Vec<(u64, StruckStep)> {
+        let Ok((_, round)) = self.variants.first().planner.recorded(run) else { return Vec::new() };
+        let results: Results = read_json(&RunDir::new(run).results()).unwrap_or_default();
+        let struck = |planned: &PlannedFault| {
+            let fault =
+                results.faults.iter().find(|fault| fault.id == planned.id && fault.kind == planned.kind.name)?;
+            fault.started.filter(|_| fault.evidence.effect != Effect::Skipped).zip(planned.struck_step())
+        };
+        round.faults.iter().filter_map(struck).collect()
     }
 
     fn folder_of(&mut self, number: u32, position: usize) -> PathBuf {
@@ -250,7 +271,9 @@ impl Search<'_> {
 
     /// Makes a smaller run the first case of a finding. If its symptom is another one, the earlier run stays, too.
     pub(super) fn replace_first(&mut self, number: u32, observed: Observed, run: &Path) -> Result<(), Failure> {
+        let steps = steps_before(&self.struck_steps(run), &observed);
         let finding = self.state.finding(number);
+        finding.steps = steps;
         let position = finding.position(&observed).unwrap_or(finding.cases.len());
         let earlier = mem::replace(&mut finding.cases[0], Case::new(observed));
         if position > 0 {

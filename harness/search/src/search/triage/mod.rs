@@ -7,6 +7,7 @@
 //! 3. The saved test is a short run, which is repeated the more often the rarer the finding is. `rehearsal` measures that.
 //! 4. If the trial had features, those that the finding does not need are removed.
 //! 5. Later trials leave out the nemeses of known findings more and more often, so that these hide no others.
+//! 6. At the end, the findings of one bug become one. `state::bugs` has the rules.
 
 mod accepted;
 mod controls;
@@ -17,6 +18,8 @@ mod findings;
 mod limits;
 mod longer;
 mod observed;
+#[allow(clippy::disallowed_methods)]
+pub(super) mod parts;
 mod printed;
 #[allow(clippy::disallowed_methods)]
 pub(super) mod rehearsal;

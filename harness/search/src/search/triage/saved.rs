@@ -20,7 +20,7 @@ use std::{
 pub const RUN: &str = "run";
 pub const TEST: &str = "test.toml";
 
-fn trouble(path: &Path) -> impl Fn(io::Error) -> Failure {
+pub(super) fn trouble(path: &Path) -> impl Fn(io::Error) -> Failure {
     move |error| Failure::trouble(format!("{}: {error}", path.display()))
 }
 
@@ -39,6 +39,15 @@ pub fn keep_run(run: &Path, folder: &Path) -> Result<(), Failure> {
 
 pub fn copy(from: &Path, to: &Path) -> Result<(), Failure> {
     copy_folder(from, to, &copy_file).map_err(trouble(from))
+}
+
+/// Copies the run and the test of a finding's case, without the folders of its other cases.
+pub fn copy_case(from: &Path, to: &Path) -> Result<(), Failure> {
+    copy(&from.join(RUN), &to.join(RUN))?;
+    match fs::copy(from.join(TEST), to.join(TEST)) {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(trouble(from)(error)),
+        _ => Ok(()),
+    }
 }
 
 /// Moves the run and the test of a folder to another one.
@@ -127,8 +136,7 @@ pub fn write_test(
 impl State {
     /// Returns the runs of the findings that have no packed files.
     pub fn runs_to_pack(&self, search: &Path) -> Vec<RunDir> {
-        let cases =
-            self.findings.iter().flat_map(|finding| (0..finding.cases.len()).map(|at| finding.folder(search, at)));
+        let cases = self.findings.iter().flat_map(|finding| finding.folders(search));
         let runs = cases.map(|folder| RunDir::new(folder.join(RUN)));
         runs.filter(|run| !Manifest::exists(run)).collect()
     }
