@@ -8,8 +8,6 @@ use crate::{Violation, Witness, WitnessEdge, WitnessOperation, WitnessOrder, tex
 
 /// The maximum number of operations of a transaction that are written out.
 const OPERATIONS_MAX: usize = 8;
-/// The maximum number of transactions that the summary names.
-const NAMED_MAX: usize = 6;
 /// The maximum number of transactions, and of reasons, that the explanation describes. The data contains all of them.
 const TOLD_MAX: usize = 16;
 
@@ -31,18 +29,11 @@ pub fn violation(history: &History, finding: &Finding, operations: &[Operation],
         explanation.push("So none of them can be the first, and there is no order.".to_owned());
     }
     explanation.push(format!("The whole history {models}."));
-    let events = finding.transactions.iter().enumerate();
-    let mut events: Vec<String> =
-        events.map(|(at, &id)| format!("{} began at event {}", name(at), history.transaction(id).call)).collect();
-    if events.len() > NAMED_MAX {
-        events.truncate(NAMED_MAX);
-        events.push("…".to_owned());
-    }
     let mut keys: Vec<String> = finding.keys.iter().map(|&key| history.key_text(key)).collect();
     keys.sort();
     Violation {
         property: finding.anomaly.name(),
-        summary: format!("{} ({})", finding.summary, events.join(", ")),
+        summary: finding.summary.clone(),
         explanation,
         time: end(finding, operations),
         witness: Witness::Operations {

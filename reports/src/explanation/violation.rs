@@ -154,6 +154,7 @@ impl Cause {
 }
 
 /// Returns the words of a program that the summary of its violation lacks, in the order in which it has printed them.
+/// An error of several lines comes first, as one.
 pub(super) fn said(origin: &Origin, violation: &Violation) -> Vec<String> {
     if origin.identity.case().is_some() {
         return violation.explanation.clone();
@@ -179,6 +180,12 @@ pub(super) fn said(origin: &Origin, violation: &Violation) -> Vec<String> {
         lines.push(violation.explanation[message + 1 + distance].trim());
     }
     lines.sort_by_key(|line| place(line));
+    if let Some(error) = origin.error.as_deref()
+        && !violation.summary.contains(error)
+    {
+        lines.retain(|line| !error.contains(line));
+        lines.insert(0, error);
+    }
     lines.into_iter().map(str::to_owned).collect()
 }
 

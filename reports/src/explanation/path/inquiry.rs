@@ -146,6 +146,7 @@ impl Inquiry {
         let mut answer = Paths {
             version: VERSION,
             violation: self.violation.as_ref().map(|violation| violation.summary.clone()),
+            time: self.violation.as_ref().and_then(|violation| violation.time),
             paths: facts::paths(&subjects, &reading.trails, &scene),
             waits: reading.waits.as_ref().map(|waits| waits.sentences(&scene)).unwrap_or_default(),
             ..Paths::default()

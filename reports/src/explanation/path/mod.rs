@@ -53,8 +53,10 @@ pub struct Paths {
     /// `explain` records the timeline again if this is below [`VERSION`].
     #[serde(default)]
     version: u32,
-    /// The summary of the violation, if they are about one.
+    /// The summary of the violation, if they are about one, and its time.
     violation: Option<String>,
+    #[serde(default)]
+    time: Option<u64>,
     pub paths: Vec<Path>,
     #[serde(default)]
     pub(crate) exchanges: Vec<FaultMessages>,
@@ -137,7 +139,8 @@ impl Paths {
     /// Returns what `explain` has saved about this violation, or without one about a missed limit.
     pub(crate) fn read(run: &Run, violation: Option<&Violation>) -> Option<Paths> {
         let saved: Paths = read_json(&run.dir.paths()).ok()?;
-        (saved.violation.as_ref() == violation.map(|violation| &violation.summary)).then_some(saved)
+        let has_time = saved.time.is_none() || saved.time == violation.and_then(|violation| violation.time);
+        (has_time && saved.violation.as_ref() == violation.map(|violation| &violation.summary)).then_some(saved)
     }
 
     /// Drops the needless faults, and the messages around those that the story does not have.

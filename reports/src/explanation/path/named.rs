@@ -19,7 +19,7 @@ impl Clue {
             (Identity::Command { .. }, Some((_, output))) => output,
             _ => &[],
         };
-        let mut clues = named(&accusation.origin.said, output);
+        let mut clues = named(accusation.origin.error.as_ref().unwrap_or(&accusation.origin.said), output);
         if accusation.checker == PROCESSES {
             // The short numbers of a crash are mostly indexes and lengths.
             clues.retain(|clue| !clue.is_ambiguous());
