@@ -96,6 +96,22 @@ fn lost_data_is_not_blamed_for_a_violation_that_happens_without_the_loss() {
 
 #[test]
 #[ignore = "needs a sandbox"]
+fn a_fault_is_not_hidden_if_the_failure_has_another_number_without_it() {
+    let kill = |start| format!("nemesis = 'kill', nodes = ['n1'], start = '{start}', duration = '100ms'");
+    let node = "node.command = ['sh', '-c', 'echo >>{data}/starts; echo up; sleep 99']\nnode.ready = 'log:up'";
+    let check = "count=$(wc -l <starts); [ $count = 1 ] || { echo $count starts; exit 1; }";
+    let system = machine(node, &[("serial_driver_a", "sleep 0.1"), ("eventually_a", check)]);
+    let system = system.faults(&[&kill("500ms"), &kill("1200ms")]);
+    system.test(&format!("--deterministic {OPTIONS}"), 1);
+    let said = system.run("explain latest --budget 1h", 0);
+    assert!(
+        said.contains("output 3 starts") && said.contains("a similar violation") && !said.contains("can ignore"),
+        "{said}"
+    );
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
 fn a_run_on_one_cpu_is_replayed_on_all() {
     let system = machine("", &[("serial_driver_a", DRIVER), ("eventually_a", "test -s ledger")]).faults(&[POWER]);
     let test = system.command(&format!("test --system system.toml --deterministic --seed 1 {OPTIONS}"));

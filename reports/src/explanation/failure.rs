@@ -50,6 +50,9 @@ pub struct Known {
     /// The sentences with which a checker has proved the violation. A program has its own words.
     #[serde(skip)]
     pub argument: Vec<String>,
+    /// The features of SQL that the run has used.
+    #[serde(skip)]
+    pub features: Vec<String>,
     /// The questions for which no replay has been made, and those for which the time has ended, too.
     #[serde(skip)]
     pub open: [OpenQuestions; 2],
@@ -118,6 +121,7 @@ pub fn explain(
     let known = Known {
         argument: if has_argument { violation.explanation.clone() } else { Vec::new() },
         unknown: basis.unknown(&unasked, &unanswered, crash.as_ref(), losses.as_ref(), race.is_some()),
+        features: run.test.as_ref().map(|test| test.features.clone()).unwrap_or_default(),
         timeline,
         needed: replayed.faults,
         crash,
@@ -214,9 +218,12 @@ impl Basis<'_> {
         });
         let is_followed = self.timeline.is_some_and(Paths::has_subject);
         let has_file = crash.is_some_and(|crash| crash.tie <= Tie::Call);
-        if is_check && !has_file && !is_followed {
-            let has_clue = self.accusation.is_some_and(|failure| !Clue::of_failure(failure, self.violation).is_empty());
-            unknown.push(if has_clue && self.timeline.is_none() { Unknown::NotReplayed } else { Unknown::NoId });
+        let has_clue = self.accusation.is_some_and(|failure| !Clue::of_failure(failure, self.violation).is_empty());
+        let is_unexamined = has_clue && self.timeline.is_none();
+        if is_check && !has_file && !is_followed && !is_unexamined {
+            unknown.push(Unknown::NoId);
+        } else if is_unexamined && unknown.is_empty() && !has_cause {
+            unknown.push(Unknown::NotReplayed);
         }
         unknown
     }

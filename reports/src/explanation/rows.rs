@@ -94,9 +94,12 @@ impl Explanation {
         }
     }
 
-    /// Returns the rows after the faults: what replays have shown about these, and what is unknown.
+    /// Returns the rows after the faults: the features of SQL, what replays have shown about the faults, and what is unknown.
     pub(crate) fn closing_rows(&self) -> Vec<Row> {
         let mut rows = Vec::new();
+        if !self.known.features.is_empty() && !self.known.argument.is_empty() {
+            rows.push(Row::new("features", &self.known.features.join(", ")));
+        }
         let sentences = self.about_faults();
         if !sentences.is_empty() {
             rows.push(Row::new("replays", &sentences.join(" ")));
@@ -113,7 +116,7 @@ impl Explanation {
             let other = if violation.faults.is_empty() { "" } else { "other " };
             let faults = plural(count, &format!("{other}fault"), &format!("{other}faults"));
             let them = if count == 1 { "it" } else { "them" };
-            sentences.push(format!("You can ignore {faults}: a replay fails in the same way without {them}."));
+            sentences.push(format!("You can ignore {faults}: a replay has this failure without {them}."));
         }
         for fault in &violation.faults {
             if let Some(node) = needed.nodes.get(&fault.id) {
@@ -122,9 +125,8 @@ impl Explanation {
         }
         match needed.without_faults {
             Some(Recurrence::Gone) => sentences.push("Without any fault, this failure is gone.".to_owned()),
-            Some(Recurrence::Similar) => sentences.push(
-                "A replay without any fault has such a failure, too, on other data or at another time.".to_owned(),
-            ),
+            Some(Recurrence::Similar) => sentences
+                .push("A replay without any fault has a failure of this kind, too, but not the same one.".to_owned()),
             Some(Recurrence::Same) | None => {}
         }
         sentences

@@ -44,11 +44,11 @@ impl fmt::Display for Unknown {
                 faults(count)
             ),
             Unknown::LossesLeft => {
-                f.write_str("Which lost changes are its cause. `explain --budget 10m` has more time.")
+                f.write_str("The fewest lost changes that cause it with other seeds, too. `explain --budget 10m` has more time.")
             }
             Unknown::NoId => f.write_str(
-                "Which request or record went wrong. The failure names no ID that the test has sent as plain text, or \
-                 several. Print one, such as `job-17`, in its last line, or use `explain --follow STRING`.",
+                "Which request or record went wrong. The failure names no ID that `explain` can follow. Let the test \
+                 send one, such as `job-17`, and print it in the last line, or use `explain --follow STRING`.",
             ),
         }
     }

@@ -15,8 +15,9 @@ use whitewater_model::{
     checker::Results,
     history::Fault,
     labels::NodeLabels,
+    mask::masked,
     store::{RunDir, read_json},
-    verdict::Evidence,
+    verdict::{Evidence, Identity},
 };
 use whitewater_search::{
     search::{Case, Finding},
@@ -99,9 +100,13 @@ impl Member<'_> {
             return format!("also: {}", self.headline(search));
         }
         let mut words = vec!["also".to_owned()];
+        let is_crash = matches!(self.case().observed.identity, Identity::Crash { .. });
         let variant = self.case().observed.variant.as_ref();
         if variant != first.case().observed.variant.as_ref() {
             words.extend(variant.map(|name| format!("in the variant {name}")));
+        } else if masked(&self.headline(search)) != masked(&first.headline(search)) && is_crash {
+            // The program of another role may have crashed with the same message.
+            words = vec![format!("also: {},", self.headline(search))];
         }
         if self.part().number != first.part().number {
             words.push(self.faults(search).unwrap_or_else(|| "in another run".to_owned()));

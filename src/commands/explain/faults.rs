@@ -57,9 +57,13 @@ impl<'a> FewerFaults<'a> {
                 Recurrence::Similar => ("a similar violation is there", "it fails in a similar way"),
                 Recurrence::Gone => ("the violation is gone", "it is gone"),
             };
-            let change = trial.change.clone();
+            let mut change = trial.change.clone();
             self.original.tell(&format!("a replay {change}: {result}"));
             if self.search.end(trial, recurrence) {
+                let needed = self.search.needed();
+                if recurrence == Recurrence::Same && needed.nodes.is_empty() {
+                    change = format!("with {} of the {} faults", needed.enough.len(), self.original.faults.len());
+                }
                 eprintln!("  {answer} {change}");
             }
         }
@@ -92,7 +96,7 @@ impl<'a> FewerFaults<'a> {
         let mut recurrence = Recurrence::Gone;
         for accusation in evidence.accusations.iter().filter(|accusation| accusation.is_same_bug(&self.subject)) {
             let other = Occurrence::of(accusation, results, &evidence);
-            let is_same = other.clue() == own.clue() && other.start().abs_diff(own.start()) <= tolerance;
+            let is_same = other.has_words_of(&own) && other.start().abs_diff(own.start()) <= tolerance;
             if is_same && trial.is_carried_out(&results.faults) {
                 return Ok(Some(Recurrence::Same));
             }

@@ -98,8 +98,7 @@ impl Simulations<'_> {
         let own = &self.own;
         let of_bug = standing.iter().filter(|accusation| accusation.is_same_bug(own.accusation));
         let of_bug = Vec::from_iter(of_bug.map(|accusation| Occurrence::of(accusation, results, &evidence)));
-        let is_own =
-            |other: &&Occurrence| other.clue() == own.clue() && other.first_operation() == own.first_operation();
+        let is_own = |other: &&Occurrence| other.has_words_of(own) && other.first_operation() == own.first_operation();
         if let Some(same) = of_bug.iter().find(is_own) {
             return Replayed::Shown(same.violation.cloned().map(Box::new));
         }

@@ -35,7 +35,7 @@ fn the_story_has_the_job_that_the_failure_names_and_only_its_fault() {
 fn an_id_that_the_test_has_not_sent_is_not_followed() {
     for words in ["job-8 ran 2 times", "curl: (3) bad"] {
         let said = story(&failed(words));
-        assert!(!said.contains("What happened to") && said.contains("names no ID that the test has sent"), "{said}");
+        assert!(!said.contains("What happened to") && said.contains("The failure names no ID"), "{said}");
     }
 }
 

@@ -100,22 +100,30 @@ impl Accusation {
         !has_two_ends && (one.covers(other) || other.covers(one))
     }
 
-    /// Returns the name of a failed command or of a crashed node with its error, if it has printed one.
-    pub(super) fn in_own_words(&self) -> Option<String> {
-        let Origin { identity, node, said, error, .. } = &self.origin;
+    /// Returns the error of a failed command or of a crashed node, if it has printed one.
+    pub fn error(&self) -> Option<&str> {
+        let Origin { identity, said, error, .. } = &self.origin;
         let mut lines = said.lines();
         let last = lines.next()?;
-        match (identity, node) {
-            (Identity::Command { command, message }, _) => {
+        let line = match identity {
+            Identity::Command { message, .. } => {
                 let is_cause =
                     |before: &&str| *message == after_line(&masked(last), &masked(before)) && says_less(last, before);
-                let line = error.as_deref().or(lines.next().filter(is_cause)).unwrap_or(last);
-                Some(format!("{command} failed: {}", line.trim()))
+                error.as_deref().or(lines.next().filter(is_cause)).unwrap_or(last)
             }
+            // The last line of a node may be any line of its log.
+            Identity::Crash { .. } => error.as_deref().or(identity.has_message().then_some(last))?,
+            _ => return None,
+        };
+        Some(line.trim())
+    }
+
+    /// Returns the name of a failed command or of a crashed node with its error, if it has printed one.
+    pub(super) fn in_own_words(&self) -> Option<String> {
+        match (&self.origin.identity, &self.origin.node) {
+            (Identity::Command { command, .. }, _) => Some(format!("{command} failed: {}", self.error()?)),
             (Identity::Crash { .. }, Some(node)) if self.checker == PROCESSES => {
-                // The last line of a node may be any line of its log.
-                let line = error.as_deref().or(identity.has_message().then_some(last))?;
-                Some(format!("{node} crashed: {}", line.trim()))
+                Some(format!("{node} crashed: {}", self.error()?))
             }
             _ => None,
         }

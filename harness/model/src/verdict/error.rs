@@ -14,6 +14,9 @@ const CHARACTERS_MAX: usize = 240;
 const LABELS: [&str; 8] = ["DETAIL:", "HINT:", "CONTEXT:", "STATEMENT:", "QUERY:", "LOCATION:", "LINE ", "Caused by"];
 /// The beginnings of lines with which runtimes go on after the message of an error.
 const AFTER_MESSAGE: [&str; 4] = ["goroutine ", "[signal ", "note: run with ", "Node.js v"];
+const FATAL: &str = "fatal: ";
+/// The greatest number of lines that a tool prints after its error.
+const ADVICE_LINES_MAX: usize = 8;
 /// Go's first line if the message of a panic begins with a line break.
 const BARE_PANIC: &str = "panic:";
 
@@ -44,12 +47,38 @@ pub(super) fn error_of_command(output: &[String], status: &str) -> Option<String
     if let Some(error) = reported_error(output, status) {
         return Some(error);
     }
+    if let Some(error) = error_before_advice(output, status) {
+        return Some(error);
+    }
     let mut backwards = (0..output.len()).rev().filter(|at| !output[*at].trim().is_empty());
     let (last, before) = (backwards.next()?, backwards.next()?);
     let end = if says_less(&output[last], &output[before]) { before } else { last };
     let start = start_of(output, end);
     let has_several_lines = start < end || adds_to_error(&output[last]) && end < last;
     (has_several_lines && crash::names_failure(&output[start])).then(|| with_additions(output, start))
+}
+
+/// A tool may follow its error with advice, or with a line that only says that it gives up. The result ends with the last line,
+/// because that may matter, too. A script that ends with 1 has words of its own.
+fn error_before_advice(output: &[String], status: &str) -> Option<String> {
+    let mut lines = Vec::from_iter(output.iter().map(|line| line.trim()).filter(|line| !line.is_empty()));
+    lines.drain(..lines.len().saturating_sub(ADVICE_LINES_MAX + 1));
+    let last = lines.pop()?;
+    if status == "1" || last.starts_with(FATAL) {
+        return None;
+    }
+    let first = match (lines.iter().rfind(|line| line.starts_with(FATAL)), tool_of(last)) {
+        (Some(fatal), _) => fatal,
+        (None, Some(tool)) => lines.iter().rev().take_while(|line| tool_of(line) == Some(tool)).last()?,
+        (None, None) => return None,
+    };
+    (masked(first) != masked(last)).then(|| format!("{first} … {last}"))
+}
+
+/// Returns the name with which a tool begins each line, as in `tar: `.
+fn tool_of(line: &str) -> Option<&str> {
+    let (name, _) = line.split_once(": ")?;
+    (name.chars().all(|letter| letter.is_ascii_lowercase()) && !crash::names_failure(name)).then_some(name)
 }
 
 /// Returns the error of a server, which may print further lines while it shuts down.
@@ -212,5 +241,16 @@ mod tests {
         assert_eq!(error_of_server(&output, "1").as_deref(), Some(expected));
         assert_eq!(error_of_server(&output, "SIGSEGV"), None);
         assert_eq!(error_of_server(&lines("listening"), "3"), None);
+    }
+
+    #[test]
+    fn the_advice_of_a_tool_does_not_hide_its_error() {
+        let error = |text: &str, status| error_of_command(&Vec::from_iter(text.lines().map(str::to_owned)), status);
+        let locked = "fatal: the lock exists\n\nAnother process may be running.\nRemove it to go on.";
+        assert_eq!(error(locked, "128").as_deref(), Some("fatal: the lock exists … Remove it to go on."));
+        assert_eq!(error(locked, "1"), None, "the last line is that of a script");
+        let archive = "unpacking\nuntar: this is no archive\nuntar: giving up";
+        assert_eq!(error(archive, "2").as_deref(), Some("untar: this is no archive … untar: giving up"));
+        assert_eq!(error("get: try 1 failed\nget: try 2 failed", "7"), None);
     }
 }

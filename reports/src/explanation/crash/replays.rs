@@ -168,7 +168,7 @@ impl NodeRecords<'_> {
             let others = files.split_off(FILES_MAX).len() as u64;
             files.push(plural(others, "other file", "other files"));
         }
-        format!("{} changes of {}", count(changes.len() as u64), listed(&files))
+        format!("changes of {}", listed(&files))
     }
 
     fn name_change(&self, suspect: &Suspect, change: &LostChange) -> String {

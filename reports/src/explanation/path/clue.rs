@@ -29,7 +29,12 @@ impl Clue {
             }
             // Python prints bytes as b'…'.
             let word = raw.strip_prefix("b'").unwrap_or(raw).trim_matches(|letter: char| !letter.is_alphanumeric());
-            if let Some(clue) = Clue::of_word(word, before)
+            // A file is named after an ID, as in `report-17.csv.gz`. A decimal or an address goes on with a digit.
+            let stem = match word.split_once('.') {
+                Some((stem, extension)) if extension.starts_with(char::is_alphabetic) => stem,
+                _ => word,
+            };
+            if let Some(clue) = Clue::of_word(stem, before)
                 && !clues.contains(&clue)
             {
                 clues.push(clue);
@@ -138,7 +143,7 @@ mod tests {
             ("on db0: order 7 was lost", "order 7"),
             ("account 'alice' has 90, expected 100", ""),
             ("3 jobs failed at 10.0.0.1:7000 with code 5 in app.py:12", ""),
-            ("http://n1:7000/files/file-17 is gone", "file-17"),
+            ("http://n1:7000/files/file-17.csv.gz is gone", "file-17"),
         ] {
             assert_eq!(Vec::from_iter(Clue::all_in(said).iter().map(Clue::to_string)).join(", "), clues);
         }

@@ -15,8 +15,6 @@ use whitewater_model::history::Fault;
 
 /// The number of calls of its process before the message of a fault, and after it.
 const NEIGHBOURS: usize = 2;
-/// The number of the last faults at the calls of a command that count.
-const HITS_MAX: usize = 2;
 
 /// Returns `None` if the fault has not waited for a message.
 pub(super) fn around(fault: &Fault, calls: &[Call], scene: &Scene) -> Option<FaultMessages> {
@@ -39,8 +37,8 @@ fn of_call(fault: &Fault, position: usize, calls: &[Call], scene: &Scene) -> Opt
     Some(FaultMessages { fault: fault.id, path })
 }
 
-/// Returns the messages around the last faults that have hit the calls of a failed command, and its last call.
-pub(super) fn of_command(command: u32, calls: &[Call], scene: &Scene) -> (Vec<FaultMessages>, Vec<PathStep>) {
+/// Returns the messages around the last fault that has hit a call of a failed command, and its last call.
+pub(super) fn of_command(command: u32, calls: &[Call], scene: &Scene) -> (Option<FaultMessages>, Vec<PathStep>) {
     let mut links = Vec::<Link>::new();
     for (position, call) in calls.iter().enumerate() {
         if scene.parties.descends_from(call.process(), command) {
@@ -50,15 +48,12 @@ pub(super) fn of_command(command: u32, calls: &[Call], scene: &Scene) -> (Vec<Fa
             links.push(Link { position, call, is_own: true, next: None });
         }
     }
-    let mut hits = faults_at(&links, calls, scene);
-    hits.sort_by_key(|(_, link)| *link);
-    let mut exchanges = Vec::new();
-    for (id, link) in hits.into_iter().rev().take(HITS_MAX) {
-        let fault = scene.records.faults.iter().find(|fault| fault.id == id);
-        exchanges.extend(fault.and_then(|fault| of_call(fault, links[link].position, calls, scene)));
-    }
+    let hit = faults_at(&links, calls, scene).into_iter().max_by_key(|(_, link)| *link);
+    let exchange = hit.and_then(|(id, link)| {
+        of_call(scene.records.faults.iter().find(|fault| fault.id == id)?, links[link].position, calls, scene)
+    });
     let last = links.iter().rfind(|link| link.call.is_readable());
-    (exchanges, last.map(|link| link.call.steps(scene, None, false)).unwrap_or_default())
+    (exchange, last.map(|link| link.call.steps(scene, None, false)).unwrap_or_default())
 }
 
 /// Returns the last call that has reached a crashed node since its last start.

@@ -49,7 +49,7 @@ impl Facts<'_> {
         let steps = Steps::of(self.scene, self.subject, self.trail).shortened(STEPS_MAX);
         let mut notes = self.notes();
         if steps.left_out > 0 {
-            let left_out = plural(steps.left_out, "further occurrence is", "further occurrences are");
+            let left_out = plural(steps.left_out, "further step is", "further steps are");
             notes.push(format!("{left_out} left out."));
         }
         Path {
@@ -70,12 +70,12 @@ impl Facts<'_> {
     fn summary(&self) -> Vec<WriteFact> {
         let Some(operation) = self.clear_operation() else { return Vec::new() };
         let mut facts = vec![self.at_outcome(operation)];
-        if let Some(answer) = &self.scene.case.answer
-            && answer.start != operation.call_time
-        {
+        if let Some(answer) = &self.scene.case.answer {
             let lacking = self.nodes().filter(|node| !self.is_seen_by(*node, answer.end));
-            let lacking = lacking.map(|node| self.name(node)).collect();
-            facts.push(WriteFact::AtAnswer { answer: clip(&answer.text, LETTERS_MAX), time: answer.end, lacking });
+            let lacking = Vec::from_iter(lacking.map(|node| self.name(node)));
+            if !lacking.is_empty() && answer.start != operation.call_time {
+                facts.push(WriteFact::AtAnswer { answer: clip(&answer.text, LETTERS_MAX), time: answer.end, lacking });
+            }
         }
         facts
     }

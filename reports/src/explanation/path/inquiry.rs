@@ -186,11 +186,10 @@ impl Inquiry {
                 answer.last_messages = exchange::of_node(node, &calls, scene);
             }
             Origin { process: Some(command), .. } => {
-                let (hits, last) = exchange::of_command(*command, &calls, scene);
-                answer.last_messages = last;
-                answer.last_faults = hits.iter().map(|hit| hit.fault).collect();
-                answer.exchanges.retain(|known| !answer.last_faults.contains(&known.fault));
-                answer.exchanges.extend(hits);
+                let (hit, last) = exchange::of_command(*command, &calls, scene);
+                (answer.last_fault, answer.last_messages) = (hit.as_ref().map(|hit| hit.fault), last);
+                answer.exchanges.retain(|known| Some(known.fault) != answer.last_fault);
+                answer.exchanges.extend(hit);
             }
             _ => {}
         }

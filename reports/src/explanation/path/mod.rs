@@ -65,9 +65,9 @@ pub struct Paths {
     /// Those of the program that has failed.
     #[serde(default)]
     pub(crate) last_messages: Vec<PathStep>,
-    /// The last faults that have hit its calls.
+    /// The last fault that has hit one of its calls.
     #[serde(default)]
-    pub(crate) last_faults: Vec<u64>,
+    pub(crate) last_fault: Option<u64>,
     /// Sentences about processes that hang.
     pub waits: Vec<String>,
     /// Sentences about what the timeline cannot show.
@@ -175,7 +175,7 @@ impl Paths {
         match (self.path(), &self.thread) {
             (Some(path), _) => path.steps.iter().filter_map(|step| step.lost_by(records)).collect(),
             (None, Some(thread)) => thread.faults.clone(),
-            (None, None) => self.last_faults.clone(),
+            (None, None) => Vec::from_iter(self.last_fault),
         }
     }
 

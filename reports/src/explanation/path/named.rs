@@ -19,7 +19,10 @@ impl Clue {
             (Identity::Command { .. }, Some((_, output))) => output,
             _ => &[],
         };
-        let mut clues = named(accusation.origin.error.as_ref().unwrap_or(&accusation.origin.said), output);
+        let mut clues = match accusation.origin.identity {
+            Identity::Command { .. } | Identity::Crash { .. } => named(accusation.error().unwrap_or_default(), output),
+            _ => named(accusation.origin.said.lines().next().unwrap_or_default(), output),
+        };
         if accusation.checker == PROCESSES {
             // The short numbers of a crash are mostly indexes and lengths.
             clues.retain(|clue| !clue.is_ambiguous());
@@ -29,20 +32,11 @@ impl Clue {
     }
 }
 
-/// `said` begins with the message of the failure, which is mostly the last line of `output`.
-fn named(said: &str, output: &[String]) -> Vec<Clue> {
+/// The message is mostly the last line of `output`.
+fn named(message: &str, output: &[String]) -> Vec<Clue> {
     let output = Vec::from_iter(output.iter().map(|line| beginning(line)));
-    let mut lines = said.lines().map(beginning);
-    let message = lines.next().unwrap_or_default();
-    if !Clue::all_in(message).is_empty() {
-        let mut clues = first_of_each_kind(message);
-        clues.retain(|clue| !is_one_result_of_many(clue, message, &output));
-        return clues;
-    }
-    // A last line such as `check FAILED` leaves it to the one before, but only for an ID that has no rival.
-    let before = if output.is_empty() { "" } else { lines.next().unwrap_or_default() };
-    let mut clues = first_of_each_kind(before);
-    clues.retain(|clue| rivals(clue, before, &output).is_empty());
+    let mut clues = first_of_each_kind(beginning(message));
+    clues.retain(|clue| !is_one_result_of_many(clue, beginning(message), &output));
     clues
 }
 
@@ -103,7 +97,6 @@ fn words(text: &str) -> Vec<&str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use whitewater_model::crash::cause_given;
 
     #[test]
     fn only_the_id_of_the_message_counts_and_none_if_there_is_a_choice() {
@@ -112,7 +105,7 @@ mod tests {
             ("asking for job-11\njob-11 was lost\nasking for job-22\njob-22 was lost", "job-22"),
             ("order 5 failed, retrying\norder 7 has 2 charges", "order 7"),
             ("lost: [b'job-11', b'job-22'] and job-33", "job-11"),
-            ("job-22 was lost\ncheck FAILED", "job-22"),
+            ("FAIL: job-22 was lost\nFAIL: the limit is not set", ""),
             ("job-11 is fine\njob-22 was lost\njob-33 is fine\ncheck FAILED", ""),
             ("job-11: 1 row\njob-22: 2 rows\njob-33: 1 row", ""),
             ("ok: job-11, job-33; missing: job-22", ""),
@@ -120,7 +113,7 @@ mod tests {
             ("job-11 failed, retrying\nadding up\nthe sum is wrong", ""),
         ] {
             let lines = Vec::from_iter(output.lines().map(str::to_owned));
-            let clues = named(&cause_given(&lines, "1"), &lines);
+            let clues = named(&lines[lines.len() - 1], &lines);
             assert_eq!(Vec::from_iter(clues.iter().map(Clue::to_string)).join(", "), expected, "{output}");
         }
     }

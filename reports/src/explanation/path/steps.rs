@@ -9,6 +9,7 @@ use super::{
 use crate::{
     explanation::{
         answer::Answer,
+        effect::hits,
         story::{Delivery, Fact, Obstacle, Who},
     },
     fault_row::named,
@@ -24,7 +25,6 @@ const REPEATS_MAX: usize = 2;
 pub(super) const PROMPT: u64 = 10_000_000;
 const PAYLOAD_LETTERS: usize = 120;
 const ANSWERS_MAX: usize = 4;
-const CONTEXT_MAX: usize = 8;
 
 pub(super) struct Steps<'a> {
     scene: &'a Scene<'a>,
@@ -74,30 +74,22 @@ impl<'a> Steps<'a> {
             steps.context(first, if subject.operation.is_some() { scene.until } else { last });
         }
         steps.steps.sort_by_key(|(step, _)| step.time);
-        steps.thin_out_context();
         for (step, _) in steps.steps.iter_mut().filter(|(step, _)| step.times > 1) {
             step.text += &format!(" ({} times in one call)", step.times);
         }
         steps
     }
 
-    /// Of many faults and restarts in a row, only the first and the last ones are kept.
-    fn thin_out_context(&mut self) {
-        let all = std::mem::take(&mut self.steps);
-        for row in all.chunk_by(|(one, _), (next, _)| one.kind == Kind::Context && next.kind == Kind::Context) {
-            let (first, rest) = row.split_at(row.len().min(CONTEXT_MAX / 2));
-            let (middle, last) = rest.split_at(rest.len().saturating_sub(CONTEXT_MAX / 2));
-            let what = format!("{} of the faults, restarts and new leaders", middle.len());
-            let gap = middle.first().map(|(step, _)| (Fact::LeftOut { what }.at(step.time), 0));
-            self.steps.extend(first.iter().cloned().chain(gap).chain(last.iter().cloned()));
-        }
-    }
-
-    /// Leaves out the steps in the middle.
+    /// Leaves out the faults and restarts if there are too many steps, and then the steps in the middle.
     pub fn shortened(mut self, most: usize) -> Steps<'a> {
-        if self.steps.len() > most {
-            self.left_out += self.steps.drain(most / 2..self.steps.len() - most / 2).len() as u64;
+        let count = self.steps.len();
+        if count > most {
+            self.steps.retain(|(step, _)| step.kind != Kind::Context);
         }
+        if self.steps.len() > most {
+            self.steps.drain(most / 2..self.steps.len() - most / 2);
+        }
+        self.left_out += (count - self.steps.len()) as u64;
         self
     }
 
@@ -200,16 +192,19 @@ impl<'a> Steps<'a> {
         }
     }
 
+    /// Adds the faults and restarts of the nodes that have steps, and the new leaders.
     fn context(&mut self, start: u64, end: u64) {
         let records = self.scene.records;
-        for fault in records.effective((start, end)) {
+        let nodes =
+            BTreeSet::from_iter(self.steps.iter().flat_map(|(step, _)| [&step.from, &step.to]).flatten().cloned());
+        for fault in records.effective((start, end)).filter(|fault| nodes.iter().any(|node| hits(fault, node))) {
             let fact =
                 Fact::Fault { id: fault.id, name: named(fault), effect: None, until: fault.healed.or(Some(u64::MAX)) };
             self.steps.push((fact.at(fault.started.unwrap_or(0)), 0));
         }
         let mut states =
             Vec::from_iter(records.new_leaders().map(|(time, node)| Fact::Leads { node: node.to_owned() }.at(time)));
-        for life in records.lives {
+        for life in records.lives.iter().filter(|life| nodes.contains(&life.node)) {
             for (down, up) in &life.down {
                 states.push(Fact::Down { who: Who::named(&life.node) }.at(*down));
                 states.push(Fact::Started { who: Who::named(&life.node) }.at(*up));

@@ -54,12 +54,8 @@ impl fmt::Display for WriteFact {
                 }
             }
             WriteFact::AtAnswer { answer, time, lacking } => {
-                write!(f, "When a client got `{answer}` at {}, the write ", at_exactly(*time))?;
-                if lacking.is_empty() {
-                    f.write_str("had reached each node.")
-                } else {
-                    write!(f, "had not been seen at {}.", listed(lacking))
-                }
+                let (time, nodes) = (at_exactly(*time), listed(lacking));
+                write!(f, "When a client got `{answer}` at {time}, the write had not been seen at {nodes}.")
             }
             WriteFact::Repeated(Repeat { title, entry, node, path, appends, message: (sender, sent) }) => {
                 let [first, second] = appends.map(at_exactly);

@@ -12,7 +12,7 @@ use crate::{
     fault_row::{named, short_name},
     output::Output,
     run::Run,
-    text::{listed, plural},
+    text::listed,
 };
 use std::collections::BTreeSet;
 use whitewater_model::{
@@ -294,8 +294,7 @@ impl<'a> Draft<'a> {
         self.steps.sort_by_key(|(rank, _)| *rank);
         let kept = STEPS_MAX.max(self.steps.partition_point(|(rank, _)| *rank == Rank::Essential));
         if self.steps.get(kept).is_some_and(|(rank, _)| *rank == Rank::Useful) {
-            let left_out = plural((self.steps.len() - kept) as u64, "further step is", "further steps are");
-            self.notes.push(format!("{left_out} left out; `explain --verbose` shows more."));
+            self.notes.push("Further steps are left out; `explain --verbose` shows more.".to_owned());
         }
         let mut steps = Vec::from_iter(self.steps.into_iter().take(kept).map(|(_, step)| step));
         // A node goes down at the moment of its fault, and never before it.
