@@ -29,12 +29,7 @@ impl Clue {
             }
             // Python prints bytes as b'…'.
             let word = raw.strip_prefix("b'").unwrap_or(raw).trim_matches(|letter: char| !letter.is_alphanumeric());
-            // A file is named after an ID, as in `report-17.csv.gz`. A decimal or an address goes on with a digit.
-            let stem = match word.split_once('.') {
-                Some((stem, extension)) if extension.starts_with(char::is_alphabetic) => stem,
-                _ => word,
-            };
-            if let Some(clue) = Clue::of_word(stem, before)
+            if let Some(clue) = Clue::of_word(word, before)
                 && !clues.contains(&clue)
             {
                 clues.push(clue);
@@ -45,6 +40,11 @@ impl Clue {
     }
 
     fn of_word(word: &str, before: &str) -> Option<Clue> {
+        // A file may be named after an ID, as in `report-17.csv.gz`. A decimal or an address goes on with a digit.
+        if let Some((stem, extension)) = word.split_once('.') {
+            let is_file = extension.starts_with(char::is_alphabetic) && Clue::of_word(stem, "").is_some();
+            return (is_file && !word.contains(':')).then(|| Clue { text: word.to_owned(), label: None });
+        }
         let is_plain = word.chars().all(|letter| letter.is_alphanumeric() || "-_:".contains(letter));
         let unit = word.trim_start_matches(|letter: char| letter.is_ascii_digit());
         let is_node = word.split(':').next().and_then(|host| host.strip_prefix('n')).is_some_and(is_number);
@@ -143,7 +143,7 @@ mod tests {
             ("on db0: order 7 was lost", "order 7"),
             ("account 'alice' has 90, expected 100", ""),
             ("3 jobs failed at 10.0.0.1:7000 with code 5 in app.py:12", ""),
-            ("http://n1:7000/files/file-17.csv.gz is gone", "file-17"),
+            ("http://n1:7000/files/file-17.csv.gz is gone", "file-17.csv.gz"),
         ] {
             assert_eq!(Vec::from_iter(Clue::all_in(said).iter().map(Clue::to_string)).join(", "), clues);
         }

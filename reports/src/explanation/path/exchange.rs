@@ -1,5 +1,4 @@
-//! Chooses the messages of a failure that names no ID: the last ones of the program that has failed, and those for which a
-//! fault has waited.
+//! Chooses the messages of a failure that names no ID: those that faults have hit, and the last one of a crashed node.
 
 use super::{
     FaultMessages, Path, PathStep,
@@ -37,8 +36,8 @@ fn of_call(fault: &Fault, position: usize, calls: &[Call], scene: &Scene) -> Opt
     Some(FaultMessages { fault: fault.id, path })
 }
 
-/// Returns the messages around the last fault that has hit a call of a failed command, and its last call.
-pub(super) fn of_command(command: u32, calls: &[Call], scene: &Scene) -> (Option<FaultMessages>, Vec<PathStep>) {
+/// Returns the messages around the last fault that has hit a call of a failed command.
+pub(super) fn of_command(command: u32, calls: &[Call], scene: &Scene) -> Option<FaultMessages> {
     let mut links = Vec::<Link>::new();
     for (position, call) in calls.iter().enumerate() {
         if scene.parties.descends_from(call.process(), command) {
@@ -48,12 +47,8 @@ pub(super) fn of_command(command: u32, calls: &[Call], scene: &Scene) -> (Option
             links.push(Link { position, call, is_own: true, next: None });
         }
     }
-    let hit = faults_at(&links, calls, scene).into_iter().max_by_key(|(_, link)| *link);
-    let exchange = hit.and_then(|(id, link)| {
-        of_call(scene.records.faults.iter().find(|fault| fault.id == id)?, links[link].position, calls, scene)
-    });
-    let last = links.iter().rfind(|link| link.call.is_readable());
-    (exchange, last.map(|link| link.call.steps(scene, None, false)).unwrap_or_default())
+    let (id, link) = faults_at(&links, calls, scene).into_iter().max_by_key(|(_, link)| *link)?;
+    of_call(scene.records.faults.iter().find(|fault| fault.id == id)?, links[link].position, calls, scene)
 }
 
 /// Returns the last call that has reached a crashed node since its last start.

@@ -186,8 +186,8 @@ impl Inquiry {
                 answer.last_messages = exchange::of_node(node, &calls, scene);
             }
             Origin { process: Some(command), .. } => {
-                let (hit, last) = exchange::of_command(*command, &calls, scene);
-                (answer.last_fault, answer.last_messages) = (hit.as_ref().map(|hit| hit.fault), last);
+                let hit = exchange::of_command(*command, &calls, scene);
+                answer.last_fault = hit.as_ref().map(|hit| hit.fault);
                 answer.exchanges.retain(|known| Some(known.fault) != answer.last_fault);
                 answer.exchanges.extend(hit);
             }

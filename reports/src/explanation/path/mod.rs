@@ -62,10 +62,10 @@ pub struct Paths {
     pub(crate) exchanges: Vec<FaultMessages>,
     #[serde(default)]
     pub(crate) thread: Option<Thread>,
-    /// Those of the program that has failed.
+    /// Those of a node that has crashed.
     #[serde(default)]
     pub(crate) last_messages: Vec<PathStep>,
-    /// The last fault that has hit one of its calls.
+    /// The last fault that has hit a call of a failed command.
     #[serde(default)]
     pub(crate) last_fault: Option<u64>,
     /// Sentences about processes that hang.

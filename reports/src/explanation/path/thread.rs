@@ -30,7 +30,7 @@ pub struct Thread {
     pub notes: Vec<String>,
 }
 
-/// The first request with the ID that was sent again after a fault.
+/// The first request with the ID that was sent again after a fault, although its receiver has read the first try.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Retry {
     pub fault: u64,
@@ -110,7 +110,7 @@ impl Thread {
 
 impl Retry {
     fn of(second: &Candidate, clue: &Clue, scene: &Scene) -> Option<Retry> {
-        let (first, fault) = second.repeats?;
+        let (first, fault) = second.repeats.filter(|(first, _)| first.request.read_at.is_some())?;
         let name = |call: &Call, end: usize| scene.label_at(call.ends(scene)[end], call.request.time).to_string();
         Some(Retry {
             fault,

@@ -33,7 +33,7 @@ pub(super) struct Message {
     pub text: String,
     /// Of all its bytes. Different messages can have the same text.
     pub hash: u64,
-    read_at: Option<u64>,
+    pub read_at: Option<u64>,
     /// Whether its receiver has closed the connection.
     is_refused: bool,
     /// The time at which its sender got a reply from a fault, and the first line of that.

@@ -109,7 +109,7 @@ impl<'a> Draft<'a> {
         }
     }
 
-    /// Adds the last messages of the program that has failed.
+    /// Adds the last messages of a node that has crashed, and the notes on why nothing is followed.
     pub fn add_last_messages(&mut self, timeline: &Paths) {
         self.notes.extend(timeline.paths.iter().take(1).flat_map(|path| &path.notes).chain(&timeline.notes).cloned());
         for step in &timeline.last_messages {
