@@ -243,13 +243,17 @@ impl<R: Replayer> Replays<'_, R> {
                 losing(loss, needed.iter().chain(rest[first..].iter().flatten()).copied().collect(), None)
             };
             let first = self.last_where(rest.len(), losing_from, Self::shows)?;
+            let all = losing_from(first);
             needed.extend(&rest[first]);
             rest = &rest[first + 1..];
             let alone = losing(loss, needed.clone(), None);
-            if !rest.is_empty() {
-                self.run(vec![alone.clone()])?;
-            }
+            self.run(vec![alone.clone(), all.clone()])?;
             if self.shows(&alone) {
+                break;
+            }
+            if !self.shows(&all) {
+                // The violation needs the timing of the run, too. Fewer changes would tell nothing.
+                needed.extend(rest.iter().flatten());
                 break;
             }
         }
