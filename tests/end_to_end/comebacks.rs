@@ -103,10 +103,7 @@ serve(through_n1(answer))"#;
         system.run("explain latest", 0)
     };
     let said = explained(SmallSystem::new(server).faults(&faults));
-    assert!(
-        !said.contains("node n1") && said.contains("lacked it. In that time, there was a fault that killed n1"),
-        "{said}"
-    );
+    assert!(!said.contains("node n1") && said.contains("lacked it.") && said.contains("faults kill n1"), "{said}");
     let system = SmallSystem::new(server).faults(&faults);
     let said = explained(system.replace("client.py", r#"body = {"#, r#"body = {"node": "n1", "#));
     assert!(said.contains("node n1: read") && said.contains("n1 acknowledged `add"), "{said}");

@@ -98,7 +98,8 @@ fn lost_data_is_not_blamed_for_a_violation_that_happens_without_the_loss() {
 #[ignore = "needs a sandbox"]
 fn a_fault_is_not_hidden_if_the_failure_has_another_number_without_it() {
     let kill = |start| format!("nemesis = 'kill', nodes = ['n1'], start = '{start}', duration = '100ms'");
-    let node = "node.command = ['sh', '-c', 'echo >>{data}/starts; echo up; sleep 99']\nnode.ready = 'log:up'";
+    let node = "node.command = ['sh', '-c', 'echo >>{data}/starts; echo up; sleep 99']\nnode.ready = 'log:up'\n\
+                commands.on = 'node'";
     let check = "count=$(wc -l <starts); [ $count = 1 ] || { echo $count starts; exit 1; }";
     let system = machine(node, &[("serial_driver_a", "sleep 0.1"), ("eventually_a", check)]);
     let system = system.faults(&[&kill("500ms"), &kill("1200ms")]);
