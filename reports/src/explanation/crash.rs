@@ -47,7 +47,7 @@ pub struct Crash {
     pub(super) tie: Tie,
 }
 
-/// What ties an incident to the violation, from the strongest to the weakest.
+/// The kinds of evidence that an incident has led to the violation, the strongest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Tie {
     /// Replays have shown that some of its lost changes matter.

@@ -1,4 +1,4 @@
-//! What an explanation does not know, and the command that would tell.
+//! The open questions of an explanation, each with the command that would answer it.
 
 use crate::text::plural;
 use serde::{Serialize, Serializer};
@@ -65,7 +65,7 @@ impl Serialize for Unknown {
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct OpenQuestions {
-    /// What is known so far about the faults that it needs.
+    /// The faults that earlier replays have left, if further replays may rule out more.
     pub faults: Option<NeededFaults>,
     /// The faults that have hit the failing request, value or node.
     pub direct_faults: BTreeSet<u64>,

@@ -42,7 +42,7 @@ pub struct ExplainedViolation {
     pub outage: Option<Outage>,
     /// Whether it is known that no fault had begun when it happened.
     pub is_before_faults: bool,
-    /// What the records show about its answers and their nodes, if they show anything.
+    /// The recorded facts about its answers and their nodes, if there are any.
     pub cause: Option<Cause>,
 }
 
@@ -63,7 +63,7 @@ pub struct DecisiveNode {
     pub has_ended: bool,
 }
 
-/// What the records show about the answers of a violation and their nodes.
+/// The recorded facts about the answers of a violation and their nodes.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Cause {
     /// The facts in a few sentences.

@@ -20,7 +20,7 @@ pub(super) const KILL_TIME: u64 = 50_000_000;
 /// The type and the major version of the first record of TLS.
 const TLS_START: [u8; 2] = [0x16, 3];
 
-/// What to look for.
+/// The values, IDs and processes that the pass looks for.
 pub(super) struct Search<'a> {
     pub subjects: &'a [Subject<'a>],
     pub clues: Vec<Clue>,
