@@ -6,7 +6,10 @@ use crate::{
     test::Test,
     verdict::{Evidence, Reason},
 };
-use std::{collections::BTreeMap, ops::Range};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::Range,
+};
 
 #[derive(Clone, Debug, Default)]
 pub struct NodeLabels {
@@ -45,6 +48,11 @@ impl NodeLabels {
 
     pub fn role(&self, node: &str) -> Option<&str> {
         self.roles.get(node).map(String::as_str)
+    }
+
+    /// Returns the roles of the nodes that a line of a program names.
+    pub(crate) fn roles_in(&self, line: &str) -> BTreeSet<&str> {
+        line.split(|letter: char| !letter.is_alphanumeric()).filter_map(|word| self.role(word)).collect()
     }
 
     pub fn label(&self, node: &str) -> String {

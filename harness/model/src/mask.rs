@@ -15,6 +15,9 @@ const UNITS: &str = "ns us µs ms s m h sec secs second seconds millisecond mill
 const CODES: &str = "errno code status signal sqlstate";
 /// So does a status of HTTP after one of these.
 const BEFORE_STATUS: &str = "error http";
+/// And so does one that a check compares with one of these, at most so many words away: `expected 200 but got 404`.
+const SUCCESSES: &str = "200 201 202 204";
+const COMPARED_WORDS_MAX: usize = 4;
 const NAMES_WITH_DIGITS: &str =
     "crc32 crc32c crc64 md5 sha1 sha256 sha512 utf8 base64 ipv4 ipv6 http2 int32 int64 uint32 uint64";
 /// The value after one of these words names a thing of one run.
@@ -150,7 +153,8 @@ fn varies(words: &[Word<'_>], at: usize) -> bool {
         let is_code =
             key.is_some_and(|key| has(CODES, key.text) || is_os_error(key) || is_http_error(key)) && word.len() <= 5;
         let versioned = word.strip_suffix(|letter: char| letter.is_ascii_digit()).and_then(|it| it.strip_suffix('V'));
-        return !is_code && !has(NAMES_WITH_DIGITS, word) && !versioned.is_some_and(is_identifier);
+        let is_name = has(NAMES_WITH_DIGITS, word) || versioned.is_some_and(is_identifier);
+        return !is_code && !is_name && !is_compared_status(words, at);
     }
     let is_key = |key: &&Word<'_>| has(KEYS, key.text) || key.text.ends_with("Id") || key.text.ends_with("ID");
     let is_value = key.filter(is_key).is_some_and(|key| {
@@ -162,6 +166,13 @@ fn varies(words: &[Word<'_>], at: usize) -> bool {
     });
     let is_drawn = is_random(word) || is_random_in_file_name(words, at);
     is_value || is_drawn && !is_identifier(word) || word == "MainThread"
+}
+
+/// Returns whether a word is a status of an error beside one of a success. A time or an address has further numbers.
+fn is_compared_status(words: &[Word<'_>], at: usize) -> bool {
+    let near = &words[at.saturating_sub(COMPARED_WORDS_MAX)..words.len().min(at + COMPARED_WORDS_MAX + 1)];
+    let numbers = near.iter().filter(|word| word.text.contains(|letter: char| letter.is_ascii_digit()));
+    is_error_status(words[at].text) && numbers.count() == 2 && near.iter().any(|word| has(SUCCESSES, word.text))
 }
 
 fn is_error_status(word: &str) -> bool {

@@ -3,11 +3,15 @@
 use super::{
     Identity, LOGS, OWN_CHECK, PROCESSES,
     error::{error_of_command, error_of_server},
-    identity::{notation::after_line, says_less},
+    identity::{
+        notation::{after_line, split_roles},
+        says_less,
+    },
 };
 use crate::{
     checker::{CheckResult, Violation, Witness, assertions, judge::is_gate},
     crash,
+    labels::NodeLabels,
     mask::masked,
     symptom::{RECOVERY, Symptom},
     test::{Commands, HEALTH},
@@ -107,8 +111,9 @@ impl Accusation {
         let last = lines.next()?;
         let line = match identity {
             Identity::Command { message, .. } => {
+                let (message, _) = split_roles(message);
                 let is_cause =
-                    |before: &&str| *message == after_line(&masked(last), &masked(before)) && says_less(last, before);
+                    |before: &&str| message == after_line(&masked(last), &masked(before)) && says_less(last, before);
                 error.as_deref().or(lines.next().filter(is_cause)).unwrap_or(last)
             }
             // The last line of a node may be any line of its log.
@@ -164,6 +169,12 @@ impl Origin {
             Witness::None => None,
         };
         Origin::new(Identity::of_property(checker, violation), node)
+    }
+
+    /// Returns this origin with the roles of the nodes that the error of its command names.
+    pub fn naming_roles(self, labels: &NodeLabels) -> Origin {
+        let error = self.error.as_deref().or(self.said.lines().next()).unwrap_or_default();
+        Origin { identity: self.identity.naming(&labels.roles_in(error)), ..self }
     }
 
     /// Returns this origin for a process that has ended with this status and this last output.

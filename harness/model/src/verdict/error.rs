@@ -47,8 +47,9 @@ pub(super) fn error_of_command(output: &[String], status: &str) -> Option<String
     if let Some(error) = reported_error(output, status) {
         return Some(error);
     }
-    if let Some(error) = error_before_advice(output, status) {
-        return Some(error);
+    if let Some((error, last)) = error_before_advice(output, status) {
+        // The last line may matter, too.
+        return Some(format!("{error} … {last}"));
     }
     let mut backwards = (0..output.len()).rev().filter(|at| !output[*at].trim().is_empty());
     let (last, before) = (backwards.next()?, backwards.next()?);
@@ -58,9 +59,9 @@ pub(super) fn error_of_command(output: &[String], status: &str) -> Option<String
     (has_several_lines && crash::names_failure(&output[start])).then(|| with_additions(output, start))
 }
 
-/// A tool may follow its error with advice, or with a line that only says that it gives up. The result ends with the last line,
-/// because that may matter, too. A script that ends with 1 has words of its own.
-fn error_before_advice(output: &[String], status: &str) -> Option<String> {
+/// A tool may follow its error with advice, or with a line that only says that it gives up. Returns that error and the
+/// last line. A script that ends with 1 has words of its own.
+pub(super) fn error_before_advice<'a>(output: &'a [String], status: &str) -> Option<(&'a str, &'a str)> {
     let mut lines = Vec::from_iter(output.iter().map(|line| line.trim()).filter(|line| !line.is_empty()));
     lines.drain(..lines.len().saturating_sub(ADVICE_LINES_MAX + 1));
     let last = lines.pop()?;
@@ -72,7 +73,7 @@ fn error_before_advice(output: &[String], status: &str) -> Option<String> {
         (None, Some(tool)) => lines.iter().rev().take_while(|line| tool_of(line) == Some(tool)).last()?,
         (None, None) => return None,
     };
-    (masked(first) != masked(last)).then(|| format!("{first} … {last}"))
+    (masked(first) != masked(last)).then_some((first, last))
 }
 
 /// Returns the name with which a tool begins each line, as in `tar: `.

@@ -3,7 +3,7 @@
 mod last_line;
 pub(super) mod notation;
 
-use super::{INTEGRITY, LOGS, OWN_CHECK, Shortfall};
+use super::{INTEGRITY, LOGS, OWN_CHECK, Shortfall, error::error_before_advice};
 use crate::{
     checker::{
         Violation, assertions, judge::is_gate, objects::WrongAnswer, property::Property, raft_messages, raft_safety,
@@ -18,7 +18,8 @@ use crate::{
 pub(super) use last_line::says_less;
 use notation::{
     CommandFailure, SIGNAL, STATEMENT, after_line, before_brackets, is_short_form, lacks_cause, quoted_in,
-    split_at_line, split_case, with_answer, with_constructs, without_label, without_lines, without_text,
+    split_at_line, split_case, split_roles, with_answer, with_constructs, with_roles, without_label, without_lines,
+    without_text,
 };
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeSet, path::PathBuf};
@@ -171,20 +172,37 @@ impl Identity {
                 CommandFailure::Message(before_report(output).unwrap_or(message))
             }
             Identity::Crash { message, frames, .. } if !frames.is_empty() && needs_place(&message) => {
-                let assertion = bare_assertion(&message, output);
-                CommandFailure::InFunction { message, frame: frames[0].clone(), assertion }
+                let statement = failed_statement(&message, output);
+                CommandFailure::InFunction { message, frame: frames[0].clone(), statement }
             }
-            Identity::Crash { message, .. } if !message.is_empty() => with_line_before(message, output),
+            Identity::Crash { message, .. } if !message.is_empty() => with_line_before(message, output, status),
             _ => match crash::spoken(output).next_back() {
                 // The last line before a signal seldom tells of the failure.
                 Some(line) if status.starts_with(SIGNAL) => {
                     CommandFailure::Signal { message: masked(line), signal: status }
                 }
-                Some(line) => with_line_before(masked(line), output),
+                Some(line) => with_line_before(masked(line), output, status),
                 None => CommandFailure::Message(status.to_owned()),
             },
         };
         failure.identity(name)
+    }
+
+    /// Returns the identity of a failed test of a suite, which has printed these lines.
+    #[doc(hidden)]
+    pub fn of_test(command: &str, name: Option<&str>, error: &str, lines: &[String]) -> Identity {
+        CommandFailure::Test { name, error, statement: failed_statement(&masked(error), lines) }.identity(command)
+    }
+
+    /// Adds the roles of the nodes that the error of a command names. Their own names are masked.
+    #[doc(hidden)]
+    pub fn naming(self, roles: &BTreeSet<&str>) -> Identity {
+        match self {
+            Identity::Command { command, message } if !roles.is_empty() => {
+                Identity::Command { command, message: with_roles(&message, roles) }
+            }
+            other => other,
+        }
     }
 
     fn of_report(report: Report) -> Identity {
@@ -234,8 +252,11 @@ impl Identity {
             (ForbiddenLine { line: pattern }, ForbiddenLine { line: text })
             | (OwnCheck { message: pattern }, OwnCheck { message: text }) => says(pattern, text),
             (Identity::Command { command, message }, Identity::Command { command: failed, message: said }) => {
-                let (message, said) = (without_label(message), without_label(said));
-                if matches(command, failed) {
+                let (message, roles) = split_roles(without_label(message));
+                let (said, named) = split_roles(without_label(said));
+                if roles.is_some_and(|roles| !matches(roles, named.unwrap_or_default())) {
+                    false
+                } else if matches(command, failed) {
                     says(message, said) || is_short_form(message, said)
                 } else {
                     says(message, said) && is_telling(message)
@@ -297,7 +318,10 @@ impl Identity {
         let has_name = |text: &String| text.contains(char::is_alphabetic);
         match self {
             Identity::Crash { frames, .. } => self.has_message() || frames.iter().any(has_name),
-            Identity::Command { message, .. } => is_telling(message) && !lacks_cause(message),
+            Identity::Command { message, .. } => {
+                let (message, _) = split_roles(message);
+                is_telling(message) && !lacks_cause(message)
+            }
             Identity::Property { checker, property } if checker == RECOVERY || checker == HEALTH => quoted_in(property)
                 .is_some_and(|text| is_telling(text) && !OF_WEB_SERVERS.iter().any(|usual| text.contains(usual))),
             Identity::Property { checker, property } => checker == assertions::NAME && has_name(property),
@@ -334,21 +358,33 @@ fn needs_place(message: &str) -> bool {
     !is_telling(message) || OF_RUNTIMES.iter().any(|part| message.contains(part))
 }
 
-/// A script may end all its failures with one line, such as `check FAILED`. The line before that then tells them apart.
-fn with_line_before(message: String, output: &[String]) -> CommandFailure<'static> {
+/// A script may end all its failures with one line, such as `check FAILED`, and a tool with the same advice. The error before
+/// that then tells them apart.
+fn with_line_before(message: String, output: &[String], status: &str) -> CommandFailure<'static> {
     let mut lines = crash::spoken(output).rev();
-    match (lines.next(), lines.next()) {
-        (Some(last), Some(before)) if masked(last) == message && says_less(last, before) => {
-            CommandFailure::AfterLine { message, line: masked(before) }
-        }
+    let error = match (lines.next(), lines.next()) {
+        (Some(last), Some(before)) if masked(last) == message && says_less(last, before) => Some(before.as_str()),
+        _ => error_before_advice(output, status).map(|(error, _)| error),
+    };
+    match error.map(masked) {
+        Some(line) if line != message => CommandFailure::AfterLine { message, line },
         _ => CommandFailure::Message(message),
     }
 }
 
-/// Returns the source of the statement with which Python has failed, if that is an assertion without a message.
-fn bare_assertion<'a>(message: &str, output: &'a [String]) -> Option<&'a str> {
-    let statement = output.iter().map(|line| line.trim()).rfind(|line| line.starts_with(STATEMENT));
-    statement.filter(|_| message == "AssertionError")
+/// Returns the source of the statement with which Python has failed, if its masked message has no words, as `# != #`.
+fn failed_statement<'a>(message: &str, output: &'a [String]) -> Option<&'a str> {
+    if message == "AssertionError" {
+        return output.iter().map(|line| line.trim()).rfind(|line| line.starts_with(STATEMENT));
+    }
+    let comparison = message.strip_prefix("AssertionError: ").or(message.strip_prefix(STATEMENT))?;
+    if comparison.replace(STATEMENT, "").contains(char::is_alphabetic) {
+        return None;
+    }
+    // pytest marks the statement, and a traceback has it below its last frame.
+    let marked = output.iter().rev().find_map(|line| line.strip_prefix("> "));
+    let below_frame = || output.windows(2).rfind(|pair| pair[0].trim_start().starts_with("File \""));
+    marked.or_else(|| below_frame().and_then(|pair| pair[1].strip_prefix("    "))).map(str::trim)
 }
 
 /// Returns the last line before the first report of a crash.
@@ -361,6 +397,7 @@ fn before_report(output: &[String]) -> Option<String> {
 fn says(stored: &str, text: &str) -> bool {
     matches(stored, text)
         || matches(stored, &without_statuses(text))
+        || matches(stored, &masked(&text.replace('#', "0")))
         || !stored.contains('*')
             && [1, HASH_DIGITS_MIN].iter().any(|digits| masked(&stored.replace('#', &"0".repeat(*digits))) == text)
 }

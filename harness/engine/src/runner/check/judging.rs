@@ -144,7 +144,8 @@ fn check_record(facts: &Facts, record: &Record, safety: CheckResult) -> BTreeMap
         let origins = match (name.as_str(), &facts.traffic) {
             // The history alone does not say in which manner a command has ended.
             (Commands::NAME, _) if result.verdict != Verdict::Unknown => {
-                return (name, kind_of(test).failures(record, &facts.command_ends).unwrap_or_else(|| result.into()));
+                let failures = kind_of(test).failures(record, &facts.command_ends, test);
+                return (name, failures.unwrap_or_else(|| result.into()));
             }
             (traffic::PROTOCOL, Some(traffic)) => traffic::origins(traffic, &result, record, facts.clock),
             _ => Vec::new(),

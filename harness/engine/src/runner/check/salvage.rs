@@ -43,7 +43,7 @@ pub(crate) fn salvage(
     let history = read_history(&run.history(), u64::MAX);
     let workload_end = history.end;
     let record = Record { workload_end, ..record_of(run, test, history).unwrap_or_default() };
-    let commands = kind_of(test).failures(&record, &BTreeMap::new());
+    let commands = kind_of(test).failures(&record, &BTreeMap::new(), test);
     let crashes = read_json::<Judged>(&run.path().join(CRASHES)).ok();
     let printed = logs::judge(rules, run, &test.node_names(), &mut evidence);
     let mut results = Results {

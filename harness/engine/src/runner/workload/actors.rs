@@ -62,7 +62,7 @@ pub(crate) trait ActorKind: Sync {
     }
 
     /// Returns the actors that have failed by themselves, if that is a violation.
-    fn failures(&self, _record: &Record, _ends: &CommandEnds) -> Option<Judged> {
+    fn failures(&self, _record: &Record, _ends: &CommandEnds, _test: &Test) -> Option<Judged> {
         None
     }
 

@@ -16,6 +16,7 @@ const PLACE: &str = " in ";
 pub(super) const STATEMENT: &str = "assert ";
 pub(super) const SIGNAL: &str = "SIG";
 const LINE_BEFORE: &str = "after ";
+const ROLES: &str = " [about ";
 const DIED: &str = " died of ";
 const UNEXPECTED: &str = "an unexpected error: ";
 const STATUS: &str = "status ";
@@ -26,31 +27,52 @@ const AND: &str = " +";
 /// The facts that tell the failures of one command apart. Each `message` is masked output of that command.
 pub enum CommandFailure<'a> {
     Message(String),
-    InFunction { message: String, frame: String, assertion: Option<&'a str> },
+    InFunction { message: String, frame: String, statement: Option<&'a str> },
     Signal { message: String, signal: &'a str },
     AfterLine { message: String, line: String },
-    Test { name: Option<&'a str>, error: &'a str },
+    Test { name: Option<&'a str>, error: &'a str, statement: Option<&'a str> },
     Deadlock,
     Hang,
 }
 
 impl CommandFailure<'_> {
     pub fn identity(self, command: &str) -> Identity {
-        let literal = |text: &str| text.replace('*', "");
         let message = match self {
             Self::Message(message) => message,
-            Self::InFunction { message, frame, assertion: None } => format!("{message}{PLACE}{frame}"),
-            Self::InFunction { message, frame, assertion: Some(source) } => {
-                format!("{message}{PLACE}{frame} [{}]", literal(source))
+            Self::InFunction { message, frame, statement } => {
+                with_statement(format!("{message}{PLACE}{frame}"), statement)
             }
             Self::Signal { message, signal } => format!("{message} [{signal}]"),
             Self::AfterLine { message, line } => after_line(&message, &line),
-            Self::Test { name: Some(name), error } => format!("{}: {}", literal(name), masked(error)),
-            Self::Test { name: None, error } => format!("{UNEXPECTED}{}", masked(error)),
+            Self::Test { name, error, statement } => {
+                let label = name.map_or(UNEXPECTED.to_owned(), |name| format!("{}: ", name.replace('*', "")));
+                with_statement(label + &masked(error), statement)
+            }
             Self::Deadlock => DEADLOCK.to_owned(),
             Self::Hang => "hang".to_owned(),
         };
         Identity::Command { command: command.to_owned(), message }
+    }
+}
+
+fn with_statement(message: String, statement: Option<&str>) -> String {
+    match statement {
+        Some(source) if source.starts_with(STATEMENT) => format!("{message} [{}]", source.replace('*', "")),
+        Some(source) => after_line(&message, source),
+        None => message,
+    }
+}
+
+/// Returns a message as `has lost # [about cache, db]`. The message alone covers that form.
+pub(super) fn with_roles(message: &str, roles: &BTreeSet<&str>) -> String {
+    format!("{message}{ROLES}{}]", Vec::from_iter(roles.iter().copied()).join(", "))
+}
+
+/// Returns the message without what [`with_roles`] has added, and the list of these roles.
+pub(in crate::verdict) fn split_roles(message: &str) -> (&str, Option<&str>) {
+    match message.strip_suffix(']').and_then(|text| text.rsplit_once(ROLES)) {
+        Some((message, roles)) => (message, Some(roles)),
+        None => (message, None),
     }
 }
 

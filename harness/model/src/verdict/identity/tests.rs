@@ -154,9 +154,8 @@ fn the_line_before_tells_failures_apart_whose_last_line_says_nothing() {
     for last in ["rows are lost", "3 wrong balances", "the cleanup lost 3 rows", "order 5 has 2 charges"] {
         assert_eq!(failed("opened the log", last), failed("opened the index", last));
     }
-    let (alone, after_error) =
-        (failed("", "rows are lost"), CommandFailure::Test { name: None, error: "rows are lost" });
-    assert!(alone.is_shown_by(&after_error.identity("a")));
+    let (alone, after_error) = (failed("", "rows are lost"), Identity::of_test("a", None, "rows are lost", &[]));
+    assert!(alone.is_shown_by(&after_error));
 }
 
 #[test]
@@ -209,8 +208,8 @@ fn identities_are_written_as_accept_files_have_them() {
         failed("SIGSEGV", "checking"),
         failed("1", "rows are lost\nFAILED"),
         failed("", &notation::line_of_crashed_child("db", nix::sys::signal::SIGBUS)),
-        CommandFailure::Test { name: Some("put"), error: "got 7" }.identity("a"),
-        CommandFailure::Test { name: None, error: "got 7" }.identity("a"),
+        Identity::of_test("a", Some("put"), "got 7", &[]),
+        Identity::of_test("a", None, "got 7", &[]),
         CommandFailure::Hang.identity("a"),
         notation::deadlock_of_node(),
         ended("exit status: 1", TRACEBACK),
@@ -267,4 +266,60 @@ fn a_case_covers_those_with_its_property_and_further_constructs() {
     let merge = case("Twins Agree", "merge");
     assert!(merge.covers(&case("Twins Agree", "cte merge")) && case("Twins Agree", "").covers(&merge));
     assert!(!case("Twins Agree", "cte merge").covers(&merge) && !merge.covers(&case("No Crash", "merge")));
+}
+
+/// Asserts that two failures are told apart, and that an accept file with this message accepts both.
+fn assert_apart([one, other]: [Identity; 2], stored: &str) {
+    assert!(!one.covers(&other) && !other.covers(&one), "{one} and {other}");
+    let stored = Identity::Command { command: "a".to_owned(), message: stored.to_owned() };
+    assert!(stored.covers(&one) && stored.covers(&other), "{stored} for {one} and {other}");
+}
+
+fn command(status: &str, output: &str) -> Identity {
+    Identity::of_command("a", status, &Vec::from_iter(output.lines().map(String::from)))
+}
+
+#[test]
+fn a_status_that_is_compared_with_a_success_tells_failures_apart() {
+    assert_apart(["401 != 200", "404 != 200"].map(|line| command("1", line)), "!= #");
+    assert_apart([503, 404].map(|got| command("1", &format!("expected 201 but got {got}"))), "expected # but got #");
+    assert_eq!(command("1", "has 404 of 900 rows"), command("1", "has 401 of 900 rows"));
+    assert_eq!(command("1", "no answer at 10:00:01.404 200"), command("1", "no answer at 10:00:01.401 200"));
+}
+
+#[test]
+fn the_statement_tells_comparisons_of_numbers_apart() {
+    let traceback = |name: &str, error: &str| {
+        format!(
+            "Traceback (most recent call last):\n  File \"t.py\", line 7, in all\n    s.assertEqual({name}, 8)\n{error}"
+        )
+    };
+    let error = "AssertionError: 7 != 8";
+    assert_apart(
+        ["rows", "files"].map(|name| command("1", &traceback(name, error))),
+        "AssertionError: # != # in all (t.py)",
+    );
+    let test = |error: &str, output: String| {
+        Identity::of_test("a", Some("all"), error, &Vec::from_iter(output.lines().map(String::from)))
+    };
+    assert_apart(["rows", "files"].map(|name| test(error, traceback(name, error))), "all: AssertionError: # != #");
+    let marked = |name| test("assert 7 == 8", format!(">       assert {name} == 8\nE       assert 7 == 8"));
+    assert_apart(["rows", "files"].map(marked), "all: assert # == #");
+    let told = "AssertionError: 7 rows are lost";
+    assert_eq!(test(told, traceback("rows", told)), test(told, traceback("files", told)));
+}
+
+#[test]
+fn the_error_before_the_advice_of_a_tool_tells_failures_apart() {
+    let advised = |error| command("128", &format!("fatal: {error}\n\nAnother process may run.\nRemove the lock."));
+    assert_apart(["the index is locked", "a tag is locked"].map(advised), "Remove the lock.");
+}
+
+#[test]
+fn the_role_of_a_named_node_tells_failures_apart() {
+    let about = |output: &str, role: &str| command("1", output).naming(&[role].into());
+    assert_apart(["db", "cache"].map(|role| about("n1 has lost k7", role)), "has lost #");
+    assert_apart(["db", "cache"].map(|role| about("n1 has lost k7\nFAILED", role)), "FAILED [after has lost #]");
+    assert!(about("n1 has lost k7", "db").is_shown_by(&about("n2 has lost k9", "db")));
+    assert!(!about("n1 failed", "db").names_its_bug());
 }

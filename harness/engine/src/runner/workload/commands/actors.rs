@@ -21,6 +21,7 @@ use crate::{
     verdict::{Gap, Harm, Judged, Retry, RetryOutcome, Topic, Trouble},
 };
 use std::{collections::BTreeSet, io, mem, sync::atomic::Ordering::Relaxed, time::Duration};
+use whitewater_model::labels::NodeLabels;
 
 impl ActorKind for Commands {
     fn create<'a>(&'a self, setting: Setting<'a>) -> Result<Box<dyn Actors + 'a>, RunError> {
@@ -52,8 +53,8 @@ impl ActorKind for Commands {
         evidence::discount_idle_faults(faults, operations, ends, has_server);
     }
 
-    fn failures(&self, record: &Record, ends: &CommandEnds) -> Option<Judged> {
-        Some(exits::failures(record, ends))
+    fn failures(&self, record: &Record, ends: &CommandEnds, test: &Test) -> Option<Judged> {
+        Some(exits::failures(record, ends, &NodeLabels::of(test)))
     }
 
     fn coverage(&self, record: &Record) -> Vec<Situation> {

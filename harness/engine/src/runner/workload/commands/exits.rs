@@ -17,6 +17,7 @@ use crate::{
     },
 };
 use std::collections::{BTreeMap, BTreeSet};
+use whitewater_model::labels::NodeLabels;
 
 /// The number of different failures that are reported for one command.
 const FAILURES_MAX: usize = 100;
@@ -26,7 +27,7 @@ const FAILED_CHECK: &str = "FAIL: ";
 /// Returns the result of the checker `commands`.
 #[doc(hidden)]
 pub fn check_commands(record: &Record) -> CheckResult {
-    failures(record, &CommandEnds::new()).result
+    failures(record, &CommandEnds::new(), &NodeLabels::default()).result
 }
 
 /// Returns the remarks of the checker `commands`.
@@ -37,7 +38,7 @@ pub fn remarks_on_commands(commands: &Commands, record: &Record) -> Vec<Remark> 
     gaps(commands, record, &CommandEnds::new()).into_iter().map(remark).collect()
 }
 
-pub fn failures(record: &Record, ends: &CommandEnds) -> Judged {
+pub fn failures(record: &Record, ends: &CommandEnds, labels: &NodeLabels) -> Judged {
     let mut failed = Vec::from_iter(with_outcome(record, Outcome::Fail));
     failed.sort_by_key(|operation| operation.end_time);
     let mut known = BTreeMap::<_, BTreeSet<_>>::new();
@@ -50,6 +51,7 @@ pub fn failures(record: &Record, ends: &CommandEnds) -> Judged {
         let whole = parts.into_iter().map(|output| accuse(operation, output.to_vec(), &record.faults, ended));
         let identities = known.entry(&operation.f).or_default();
         for (violation, origin) in tests.iter().map(|test| accuse_test(operation, &record.faults, test)).chain(whole) {
+            let origin = origin.naming_roles(labels);
             if identities.len() < FAILURES_MAX && identities.insert(origin.identity.clone()) {
                 found.push((violation, origin));
             }
@@ -136,7 +138,7 @@ fn accuse_test(operation: &Operation, faults: &[Fault], test: &FailedTest) -> (V
         time: Some(end),
         witness: Witness::None,
     };
-    let identity = CommandFailure::Test { name: test.name.as_deref(), error: &test.error }.identity(&command);
+    let identity = Identity::of_test(&command, test.name.as_deref(), &test.error, &test.lines);
     (violation, Origin { said, ..Origin::new(identity, operation.node.as_deref()) })
 }
 
