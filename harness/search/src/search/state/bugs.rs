@@ -3,12 +3,12 @@
 //! While a search runs, it keeps a failure under other nemeses or at another step apart: each is shrunk, and is accepted or not,
 //! by itself. At its end, it gathers those of one bug as the *parts* of one finding. A resumed search takes them apart again.
 //!
-//! Two findings are one bug if they are the same failure, if one fault at one step causes both, or if one never shows without
-//! the other. But they stay two if replays have proved two causes.
+//! Two findings are one bug if they are the same failure, if one fault at one step causes both, if one never shows without
+//! the other, or if one is a lost write that explains the other. But they stay two if replays have proved two causes.
 
 use super::{Finding, SavedTest, State};
 use crate::{
-    checker::assertions,
+    checker::{assertions, objects::WrongAnswer},
     nemesis::{Family, Need, StepPlace, StruckStep},
     search::{Identity, Observed},
     shrink::cut::FEW_FAULTS,
@@ -139,8 +139,26 @@ impl Finding {
         }
     }
 
+    /// Returns whether it is a lost write, and the other one is what another checker sees after such a loss: a gap, or a later
+    /// write in its place. Checkers of two workloads never judge one trial, so only the needed nemeses can connect them.
+    fn loses_data_of(&self, other: &Finding) -> bool {
+        let (loss, effect) = (self.first(), other.first());
+        let may_follow_loss = match effect.identity {
+            Identity::WrongAnswer { class } => [WrongAnswer::Missed, WrongAnswer::Diverged].contains(&class),
+            Identity::Property { .. } => may_accompany(effect) && !is_wrong_data(&effect.identity),
+            _ => false,
+        };
+        loss.identity == Identity::WrongAnswer { class: WrongAnswer::Lost }
+            && may_follow_loss
+            && loss.symptom.checker != effect.symptom.checker
+            && loss.variant == effect.variant
+            && self.nemeses().len() == 1
+            && self.nemeses() == other.nemeses()
+    }
+
     fn is_related(&self, other: &Finding) -> bool {
-        self.is_same_failure(other) || self.has_same_cause(other) || self.follows(other) || other.follows(self)
+        let is_effect = |one: &Finding, cause: &Finding| one.follows(cause) || cause.loses_data_of(one);
+        self.is_same_failure(other) || self.has_same_cause(other) || is_effect(self, other) || is_effect(other, self)
     }
 
     fn needed_features(&self) -> &[String] {

@@ -91,6 +91,15 @@ fn a_failure_that_never_shows_without_another_is_its_symptom() {
     assert_eq!(bugs(&[("", "", &[LOST]), ("kill", "", &[LOST, INVENTED])]), 2);
 }
 
+#[test]
+fn a_lost_write_explains_a_gap_that_another_checker_sees_under_the_same_nemesis() {
+    const GAP: Said = ("change-stream", "Skipped Change", "no watcher got 7");
+    assert_eq!(bugs(&[("power", "", &[GAP]), ("power", "", &[LOST])]), 1);
+    assert_eq!(bugs(&[("partition", "", &[GAP]), ("power", "", &[LOST])]), 2);
+    assert_eq!(bugs(&[("kill", "index", &[GAP]), ("kill", "log", &[LOST])]), 2);
+    assert_eq!(bugs(&[("power", "", &[GAP]), ("power", "", &[INVENTED])]), 2);
+}
+
 /// Returns a search that has lost an element under `kill` and under `pause`, in runs with two texts.
 fn under_two_nemeses(known: &str) -> Stored {
     let stored = Stored::of("", &[with(&[LOST])]);
