@@ -3,14 +3,9 @@
 
 use crate::{
     disk::DataLoss,
-    store::{OutputStart, RunDir},
+    store::{OutputStart, RunDir, read_output},
 };
-use std::{
-    collections::BTreeMap,
-    fs::File,
-    io::{Read, Seek, SeekFrom},
-    path::Path,
-};
+use std::collections::BTreeMap;
 
 /// So many bytes of each stream are examined before the restart, and so many after it.
 const BYTES_MAX: u64 = 1 << 20;
@@ -33,8 +28,8 @@ pub fn of_loss(run: &RunDir, node: &str, loss: &DataLoss, said: &str) -> Vec<Men
     let Some(start) = starts.iter().find(|start| start.change.t >= loss.time) else { return Vec::new() };
     let (mut before, mut after) = (String::new(), format!("{said}\n"));
     for (path, offset) in [(run.node_stdout(node), start.stdout), (run.node_stderr(node), start.stderr)] {
-        before += &text(&path, offset.saturating_sub(BYTES_MAX), offset.min(BYTES_MAX));
-        after += &text(&path, offset, BYTES_MAX);
+        before += &(read_output(&path, offset.saturating_sub(BYTES_MAX), offset.min(BYTES_MAX)) + "\n");
+        after += &(read_output(&path, offset, BYTES_MAX) + "\n");
     }
     let files = BTreeMap::from_iter(loss.changes.iter().map(|change| (change.id.file, change.path.as_str())));
     in_output(files.into_iter().rev().take(FILES_MAX), &before, &after)
@@ -71,16 +66,6 @@ fn position(name: &str, text: &str) -> Option<usize> {
         let rest = &text[start + name.len()..];
         !text[..*start].ends_with(is_of_name) && !rest.trim_start_matches(['.', '/']).starts_with(is_of_name)
     })
-}
-
-/// A missing file has no text.
-fn text(path: &Path, offset: u64, length: u64) -> String {
-    let mut bytes = Vec::new();
-    let _missing = File::open(path).and_then(|mut file| {
-        file.seek(SeekFrom::Start(offset))?;
-        file.take(length).read_to_end(&mut bytes)
-    });
-    String::from_utf8_lossy(&bytes).into_owned() + "\n"
 }
 
 #[cfg(test)]

@@ -11,7 +11,7 @@ pub use certainty::Certainty;
 pub use directory::empty_folder;
 pub use directory::{new_folder, replace_json, reserve, save_json};
 pub use history::HistoryWriter;
-pub use named::{folder_of, missing, read_json};
+pub use named::{folder_of, missing, read_json, read_output};
 #[doc(hidden)]
 pub use statement::{Sender, Statement};
 pub use subject::Subject;

@@ -118,9 +118,15 @@ pub fn explain(
     let unasked = basis.open_questions(race.as_ref(), false);
     let unanswered = basis.open_questions(race.as_ref(), true);
     let has_argument = !explained.is_case() && accusation.is_none_or(|accusation| !accusation.is_of_program());
+    let mut unknown = basis.unknown(&unasked, &unanswered, crash.as_ref(), losses.as_ref(), race.is_some());
+    // A search has a finding for each of the other failures.
+    if let (Some(own), None) = (accusation, evidence.subject(&run.dir)) {
+        let is_other = |other: &&Accusation| other.is_of_program() && !other.is_limit() && !own.is_same_bug(other);
+        unknown.extend(evidence.standing().into_iter().find(is_other).map(|it| Unknown::OtherFailure(it.headline())));
+    }
     let known = Known {
         argument: if has_argument { violation.explanation.clone() } else { Vec::new() },
-        unknown: basis.unknown(&unasked, &unanswered, crash.as_ref(), losses.as_ref(), race.is_some()),
+        unknown,
         features: run.test.as_ref().map(|test| test.features.clone()).unwrap_or_default(),
         timeline,
         needed: replayed.faults,

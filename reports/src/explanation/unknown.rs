@@ -19,6 +19,8 @@ pub enum Unknown {
     Timing(usize),
     LossesLeft,
     NoId,
+    /// The run also has a failure with this headline.
+    OtherFailure(String),
 }
 
 impl fmt::Display for Unknown {
@@ -45,6 +47,9 @@ impl fmt::Display for Unknown {
             ),
             Unknown::LossesLeft => {
                 f.write_str("The fewest lost changes that cause it with other seeds, too. `explain --budget 10m` has more time.")
+            }
+            Unknown::OtherFailure(headline) => {
+                write!(f, "Whether this failure has the same cause: {headline}. `search` shrinks each by itself.")
             }
             Unknown::NoId => f.write_str(
                 "Which request or record went wrong. The failure names no ID that `explain` can follow. Let the test \

@@ -1,8 +1,9 @@
-//! Finds the run that a user has named, and reads its JSON files.
+//! Finds the run that a user has named, and reads its files.
 
 use serde::de::DeserializeOwned;
 use std::{
-    fs,
+    fs::{self, File},
+    io::{Read, Seek, SeekFrom},
     path::{Path, PathBuf},
 };
 
@@ -29,4 +30,15 @@ pub fn read_json<T: DeserializeOwned>(path: &Path) -> Result<T, String> {
     let name = path.file_name().unwrap_or_default().display();
     let bytes = fs::read(path).map_err(|error| format!("{name}: {error}"))?;
     serde_json::from_slice(&bytes).map_err(|error| format!("{name}: {error}"))
+}
+
+/// Returns up to `length` bytes of a node's output from an offset on. A missing file is empty.
+#[doc(hidden)]
+pub fn read_output(path: &Path, offset: u64, length: u64) -> String {
+    let mut bytes = Vec::new();
+    let _missing = File::open(path).and_then(|mut file| {
+        file.seek(SeekFrom::Start(offset))?;
+        file.take(length).read_to_end(&mut bytes)
+    });
+    String::from_utf8_lossy(&bytes).into_owned()
 }

@@ -9,17 +9,12 @@ use crate::{
     text::{at, clip, plural},
 };
 use serde::Serialize;
-use std::{
-    fs::File,
-    io::{Read, Seek, SeekFrom},
-    ops::Range,
-    path::Path,
-};
+use std::{ops::Range, path::Path};
 use whitewater_explain::cause::Suspect;
 use whitewater_model::{
     disk::{CallResult, Unsynced},
     history::{Effect, Fault},
-    store::OutputStart,
+    store::{OutputStart, read_output},
 };
 
 /// The number of lines from each stream of the output, and the bytes in which they are looked for.
@@ -194,11 +189,6 @@ fn last(path: &Path, range: Range<u64>) -> Vec<String> {
 
 /// Returns the lines at the beginning of a range that are not empty. A missing file has none.
 fn lines(path: &Path, range: Range<u64>) -> Vec<String> {
-    let mut bytes = Vec::new();
-    let _missing = File::open(path).and_then(|mut file| {
-        file.seek(SeekFrom::Start(range.start))?;
-        file.take(range.end.saturating_sub(range.start).min(BYTES)).read_to_end(&mut bytes)
-    });
-    let text = String::from_utf8_lossy(&bytes);
+    let text = read_output(path, range.start, range.end.saturating_sub(range.start).min(BYTES));
     text.lines().map(str::trim_end).filter(|line| !line.is_empty()).map(|line| clip(line, LETTERS_MAX)).collect()
 }
