@@ -118,7 +118,7 @@ pub use invariants::{
     SetFull, TotalQueue, UniqueIds, WriteCycles,
 };
 #[doc(hidden)]
-pub use invariants::{ChangeStream, Jobs, Leases, Patience, replicas};
+pub use invariants::{ChangeStream, Jobs, Kafka, Leases, Patience, replicas};
 pub use judge::judge;
 pub use linearizability::{Call, Linearizability, Specification, check};
 pub use raft_safety::{RaftSafety, parse};

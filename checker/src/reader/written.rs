@@ -150,6 +150,9 @@ pub enum Member {
     Value,
     Error,
     Found,
+    /// These two belong to the value in Jepsen's Kafka workload.
+    Seeks,
+    Rebalances,
     Node,
 }
 
@@ -167,6 +170,8 @@ impl Member {
             "value" => Member::Value,
             "error" => Member::Error,
             "found" => Member::Found,
+            "seek-to-beginning?" => Member::Seeks,
+            "rebalance-log" => Member::Rebalances,
             "node" => Member::Node,
             _ => return None,
         })
@@ -277,6 +282,7 @@ impl Lexicon {
             None => return Err("a function (f) is missing".to_owned()),
             Some((text, None)) => return Err(format!("a function (f) is a word, and not {}", shown(text))),
         };
+        let value = self.with_moves(value, members)?;
         let is_tagged = members.get(Member::Value).is_some_and(is_tuple);
         let key = members.get(Member::Key).map(|key| self.value(Some(key))).transpose()?.filter(|key| !key.is_null());
         let (value, is_tuple) = match key {
@@ -296,6 +302,20 @@ impl Lexicon {
             found: members.get(Member::Found).map(|found| self.value(Some(found))).transpose()?,
             node: self.text(members.get(Member::Node))?,
         })
+    }
+
+    /// Returns a value with the members that say how a consumer has moved: an `assign` that seeks becomes a map, and a
+    /// rebalance becomes the first step.
+    fn with_moves(&mut self, value: Arc<Value>, members: &Members<'_>) -> Result<Arc<Value>, String> {
+        if members.get(Member::Seeks).is_some() && *self.value(members.get(Member::Seeks))? == true {
+            return Ok(Arc::new(json!({"keys": *value, "from_beginning": true})));
+        }
+        let (Some(text), Some(steps)) = (members.get(Member::Rebalances), value.as_array()) else { return Ok(value) };
+        let log = self.value(Some(text))?;
+        let has_steps = steps.first().is_some_and(Value::is_array);
+        let Some(rebalances) = log.as_array().filter(|_| has_steps) else { return Ok(value) };
+        let keys = Vec::from_iter(rebalances.iter().filter_map(|rebalance| rebalance["keys"].as_array()).flatten());
+        Ok(Arc::new([json!(["rebalanced", keys])].into_iter().chain(steps.iter().cloned()).collect()))
     }
 
     /// Returns the name of a function; `None` if the text is not a word.

@@ -7,7 +7,7 @@ use std::{sync::Arc, time::Duration};
 use whitewater_engine::workload::Workload;
 use whitewater_model::{
     checker::{
-        AtLeastOnce, Bank, BankTotal, ChangeStream, Checker, Durability, WriteCycles, WriteOrder,
+        AtLeastOnce, Bank, BankTotal, ChangeStream, Checker, Durability, Kafka, WriteCycles, WriteOrder,
         objects::ObjectKind,
         promise::{Eventual, Promise, Sequential},
         transactions::{Isolation, KeyType, models::Model},
@@ -24,6 +24,7 @@ enum Data {
     Bank,
     LongFork,
     Changes,
+    Partitions,
 }
 
 /// What a checker needs to know besides the history.
@@ -39,6 +40,8 @@ impl Data {
         match name {
             "register" | "follower-reads" => Some(Data::Object(ObjectKind::CasRegister)),
             "append" | "rows" => Some(Data::Transactions(KeyType::ListAppend)),
+            // It is Maelstrom's exercise, which has no transactions.
+            Kafka::NAME => None,
             // The other workloads have the name of their model.
             name => Data::of_model(name),
         }
@@ -47,7 +50,12 @@ impl Data {
     fn of_model(name: &str) -> Option<Data> {
         let objects = ObjectKind::ALL.map(|kind| (kind.name(), Data::Object(kind)));
         let transactions = KeyType::ALL.map(|kind| (kind.name(), Data::Transactions(kind)));
-        let others = [("bank", Data::Bank), ("long-fork", Data::LongFork), ("watch", Data::Changes)];
+        let others = [
+            ("bank", Data::Bank),
+            ("long-fork", Data::LongFork),
+            ("watch", Data::Changes),
+            (Kafka::NAME, Data::Partitions),
+        ];
         let mut all = objects.into_iter().chain(transactions).chain(others);
         all.find(|(known, _)| *known == name).map(|(_, data)| data)
     }
@@ -63,6 +71,10 @@ impl Data {
             (Data::Object(CasRegister), Promise::Sequential)
             | (Data::Object(CasRegister | Set | Counter), Promise::Eventual)
             | (Data::Object(Queue) | Data::Changes, Promise::Fifo | Promise::AtLeastOnce)
+            | (
+                Data::Partitions,
+                Promise::AtLeastOnce | Promise::Isolation(Model::ReadUncommitted | Model::ReadCommitted),
+            )
             | (Data::Transactions(_), Promise::Isolation(_)) => true,
             // A wrong total is a G-single cycle, and a long fork is a G-nonadjacent one.
             (Data::Bank | Data::LongFork, Promise::Isolation(model)) if model.implies(Model::RepeatableRead) => true,
@@ -88,6 +100,8 @@ impl Data {
             (Data::Changes, Promise::AtLeastOnce) => {
                 Box::new(ChangeStream { patience: registry::patience(recovery), may_repeat: true })
             }
+            (Data::Partitions, Promise::AtLeastOnce) => Box::new(Kafka::AT_LEAST_ONCE),
+            (Data::Partitions, Promise::Isolation(Model::ReadUncommitted)) => Box::new(Kafka::READ_UNCOMMITTED),
             (_, Promise::AtLeastOnce) => Box::new(AtLeastOnce { recovery }),
             (Data::Transactions(kind), Promise::Isolation(model)) if model != Model::StrictSerializable => {
                 Box::new(Isolation { kind, model, reconnects })

@@ -14,8 +14,9 @@ use whitewater_engine::{
 };
 use whitewater_model::{
     checker::{
-        Bank, ChangeStream, Checker, FifoQueue, Jobs, Leases, Linearizability, LongFork, Patience, SessionGuarantees,
-        Sessions, SetFull, TotalQueue, Transactions, UniqueIds, objects::ObjectKind, transactions::KeyType,
+        Bank, ChangeStream, Checker, FifoQueue, Jobs, Kafka, Leases, Linearizability, LongFork, Patience,
+        SessionGuarantees, Sessions, SetFull, TotalQueue, Transactions, UniqueIds, objects::ObjectKind,
+        transactions::KeyType,
     },
     history::Fault,
     nearest,
@@ -166,7 +167,7 @@ pub fn fault_kinds() -> Names {
 }
 
 /// The models that are not checked for linearizability or as transactions.
-const OTHER_MODELS: [(&str, &str); 12] = [
+const OTHER_MODELS: [(&str, &str); 13] = [
     ("set-full", "`add`, `read` of all elements: none is lost or duplicated; measures how late they are seen"),
     (
         "total-queue",
@@ -195,6 +196,10 @@ const OTHER_MODELS: [(&str, &str); 12] = [
         "`grant` and `renew` of [holder ttl_ms] on keys, `read` of the holder: each lease lasts for its time, alone, and ends",
     ),
     ("jobs", "`submit`, `take` and `ack` of jobs on keys: each is delivered until it is acknowledged"),
+    (
+        "kafka",
+        "`send`, `poll` and `txn` of [[send key value] [poll] …], `assign` and `subscribe`: no record is lost, doubled, reordered or skipped, and transactions are whole",
+    ),
     (
         "raft-trace",
         "not a history: the trace files of all nodes of a Raft system, checked for Raft's safety properties",
@@ -232,6 +237,7 @@ pub fn checker_of(model: &str, initial: Value) -> Result<Box<dyn Checker>, Strin
         "watch" => Box::new(ChangeStream { patience: patience(RECORDED_RECOVERY), may_repeat: false }),
         "lease" => Box::new(Leases(patience(RECORDED_RECOVERY))),
         "jobs" => Box::new(Jobs(patience(RECORDED_RECOVERY))),
+        Kafka::NAME => Box::new(Kafka::default()),
         "set-full" => Box::new(SetFull),
         "total-queue" => Box::new(TotalQueue),
         "fifo-queue" => Box::new(FifoQueue),

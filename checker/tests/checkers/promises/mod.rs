@@ -7,6 +7,7 @@ mod change_stream;
 mod durability;
 mod eventual;
 mod jobs;
+mod kafka;
 mod leases;
 mod message_log;
 mod replicas;

@@ -11,6 +11,10 @@ pub fn fitting(operations: &[Operation]) -> Option<&'static str> {
         let appends = transactions().flat_map(|value| value.as_array()).flatten().any(|part| part[0] == "append");
         return Some(if appends { "list-append" } else { "rw-register" });
     }
+    let has_records = |operation: &Operation| operation.input[0][0] == "send" || operation.input[0][0] == "poll";
+    if operations.iter().any(has_records) {
+        return Some("kafka");
+    }
     // The output of a read is its key, followed by the value.
     let is_list = |operation: &Operation| operation.output.get(1).is_some_and(|value| value.is_array());
     let shows_lists = operations.iter().any(|operation| &*operation.f == "read" && is_list(operation));

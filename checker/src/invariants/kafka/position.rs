@@ -1,0 +1,91 @@
+//! A consumer gets the records of a partition in their order, and each once, for as long as it keeps that partition. If an
+//! operation does not succeed, the consumer goes back to where it was before.
+
+use super::{
+    findings::Findings,
+    log::Log,
+    partition::{At, Polled, Step},
+    read::quoted,
+};
+use crate::{history::Outcome, property::Property};
+use rustc_hash::FxHashMap;
+
+#[derive(Clone, Copy)]
+struct Position<'a> {
+    /// The last record that a consumer has got, and the poll, as a position among the steps of the partition.
+    record: &'a Polled<'a>,
+    poll: usize,
+}
+
+#[derive(Default)]
+struct Consumer<'a> {
+    position: Option<Position<'a>>,
+    /// Whether it has told of the rebalance in which it got the partition. It then tells of the next one, too.
+    reports_rebalances: bool,
+}
+
+pub fn check<'a>(log: &Log<'a>, findings: &mut Findings<'a>) {
+    let Log { history, partition, .. } = *log;
+    let mut consumers = FxHashMap::<_, Consumer<'_>>::default();
+    let mut first = 0;
+    for steps in partition.steps.chunk_by(|(one, _), (other, _)| one == other) {
+        let at = steps[0].0;
+        let consumer = consumers.entry(history.operations[at].process).or_default();
+        let has_moved = steps.iter().any(|(_, step)| matches!(step, Step::Moved));
+        let mut position = consumer.position;
+        for (poll, (_, step)) in (first..).zip(steps) {
+            match step {
+                Step::Poll { records, is_subscribed } => {
+                    for record in records {
+                        let next = Position { record, poll };
+                        if let Some(before) = position.replace(next).filter(|it| it.poll == poll || !has_moved) {
+                            let is_in_log = history.has_rebalance_logs && partition.steps[before.poll].0 == at;
+                            let has_kept =
+                                !is_subscribed || consumer.reports_rebalances || before.poll == poll || is_in_log;
+                            check_step(log, [before, next], has_kept, findings);
+                        }
+                    }
+                }
+                Step::Assigned { .. } | Step::Revoked | Step::Left | Step::Rewound => {
+                    consumer.reports_rebalances |= matches!(step, Step::Assigned { .. });
+                    (position, consumer.position) = (None, None);
+                }
+                Step::Moved | Step::Commit { .. } | Step::Committed { .. } => {}
+            }
+        }
+        if has_moved {
+            consumer.position = None;
+        } else if history.operations[at].outcome == Outcome::Ok {
+            consumer.position = position;
+        }
+        first += steps.len();
+    }
+}
+
+/// `has_kept` says that the consumer cannot have lost the partition between the two records.
+fn check_step<'a>(log: &Log<'a>, [before, next]: [Position<'a>; 2], has_kept: bool, findings: &mut Findings<'a>) {
+    let Log { history, partition, .. } = *log;
+    let (last, offset) = (before.record.offset, next.record.offset);
+    let skipped = log.between(last.saturating_add(1), offset).first();
+    if offset > last && skipped.is_none() {
+        return;
+    }
+    if !has_kept {
+        return findings.allow("jumps_of_subscribers_without_a_reported_rebalance");
+    }
+    let at = |position: Position<'_>| -> At { partition.steps[position.poll].0 };
+    let process = history.operations[at(next)].process;
+    let polls = || Vec::from([before, next].map(|position| partition.shown_read(at(position), position.record)));
+    match skipped {
+        Some(entry) => findings.accuse(partition, Property::SkippedMessage, || {
+            let (value, place) = (quoted(entry.record.value), entry.record.offset);
+            let what = format!(
+                "process {process} polled offset {offset} after {last}, and left out {value} at offset {place}"
+            );
+            (what, [polls(), vec![log.shown(entry)]].concat())
+        }),
+        None => findings.accuse(partition, Property::RepeatedMessage, || {
+            (format!("process {process} polled offset {offset} after it had polled offset {last}"), polls())
+        }),
+    }
+}
