@@ -1,6 +1,11 @@
 //! The faults of a request, and the messages with which they answer it.
 
-use crate::{Access, Request, RequestKind, s3};
+use crate::{
+    Access, Code, RequestKind,
+    http::Request,
+    kafka::{Api, codes_of},
+    s3,
+};
 
 /// Each error has this text, so that a reader of a log does not look for its cause in the server.
 const MESSAGE: &str = "injected by Whitewater";
@@ -21,11 +26,21 @@ pub enum Answer {
     ErrorAfter(Status),
     ResetAfter,
     CutBody,
-    /// The others are those of S3. Only for a short page does the server get the request.
+    /// The next four are those of S3. Only for a short page does the server get the request.
     ErrorIn200,
     FailedKeys,
     Conflict,
     ShortPage,
+    /// The others are those of Kafka. This code comes in place of the effect.
+    Code(Code),
+    CodeAfter(Code),
+    /// The response waits until the fault ends.
+    SlowReply,
+    /// So does the request, also if its client has left by then.
+    LateRequest,
+    /// A reset after the effect. Until the fault ends, each further request of that client gets [`Answer::ResetBefore`].
+    CutOff,
+    ResetBefore,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -99,7 +114,21 @@ pub(crate) fn success_with(xml: &str, request: &Request) -> Vec<u8> {
 impl Answer {
     /// Returns whether a request of this kind can get the answer.
     pub fn fits(self, kind: &RequestKind) -> bool {
+        if let Some((api, detail)) = kind.kafka() {
+            let [before, after] = codes_of(api.name, detail);
+            return match self {
+                Answer::Code(code) => before.contains(&code),
+                Answer::CodeAfter(code) => after.contains(&code),
+                _ => (self == Answer::ResetAfter || self.is_of_kafka()) && Api::is_answered(detail),
+            };
+        }
         match self {
+            Answer::Code(_)
+            | Answer::CodeAfter(_)
+            | Answer::SlowReply
+            | Answer::LateRequest
+            | Answer::CutOff
+            | Answer::ResetBefore => false,
             Answer::Error(_) | Answer::ErrorAfter(_) | Answer::ResetAfter => true,
             Answer::CutBody => kind.method != "HEAD",
             Answer::Conflict => kind.is_of_s3 && kind.access() == Access::ConditionalWrite,
@@ -109,17 +138,28 @@ impl Answer {
         }
     }
 
-    pub fn reaches_server(self) -> bool {
-        matches!(self, Answer::ErrorAfter(_) | Answer::ResetAfter | Answer::CutBody | Answer::ShortPage)
+    pub fn is_of_kafka(self) -> bool {
+        self.lasts() || matches!(self, Answer::Code(_) | Answer::CodeAfter(_) | Answer::ResetBefore)
     }
 
-    /// Returns the error that the client is told, if it is told one.
+    /// Returns whether its effect on one request goes on until its fault ends.
+    pub fn lasts(self) -> bool {
+        matches!(self, Answer::SlowReply | Answer::LateRequest | Answer::CutOff)
+    }
+
+    /// Returns whether it may still turn out to be impossible after the head of its request, as it needs the server or the body.
+    pub fn is_uncertain(self) -> bool {
+        self.is_of_kafka()
+            || matches!(self, Answer::ErrorAfter(_) | Answer::ResetAfter | Answer::CutBody | Answer::ShortPage)
+    }
+
+    /// Returns the error of HTTP that the client is told, if it is told one.
     pub fn error(self) -> Option<Status> {
         match self {
             Answer::Error(status) | Answer::ErrorAfter(status) => Some(status),
             Answer::ErrorIn200 | Answer::FailedKeys => Some(Status::INTERNAL),
             Answer::Conflict => Some(Status::CONFLICT),
-            Answer::ResetAfter | Answer::CutBody | Answer::ShortPage => None,
+            _ => None,
         }
     }
 

@@ -1,18 +1,6 @@
-//! One request and its answer under a fault.
-//!
-//! The server gets the request unchanged or not at all, so signatures stay valid. Each changed answer ends its connection, so no
-//! later request can get the wrong one. If the server's answer does not allow the fault, the client gets it unchanged.
+//! One request and its answer under a fault. The server gets the request unchanged or not at all.
 
-use crate::{
-    Answer, Request, RequestKind, RestOfPage,
-    answer::success_with,
-    http::{Body, HeadBuffer, Response, Unreadable},
-    s3,
-};
-use std::mem;
-
-/// The most bytes of one message that are kept. A page of a listing, or a batch of keys, has far fewer.
-const KEPT_BYTES_MAX: usize = 16 << 20;
+use crate::{Answer, Request, RestOfPage, Unreadable, http::HttpExchange, kafka::KafkaExchange};
 
 pub enum Plan {
     /// The number tells this exchange from all others.
@@ -25,342 +13,76 @@ pub enum End {
     /// The client gets the rest of its bytes, and then the end of the connection.
     Close,
     Reset,
+    /// The client gets another answer, and the connection goes on.
+    Replaced,
     /// All bytes pass in both directions from now on.
     Unchanged,
+    /// The fault was not possible, and neither can the connection go on.
+    Broken,
 }
 
-pub struct Exchange {
+/// All that an exchange tells its caller.
+#[derive(Default)]
+pub struct Output {
     /// The bytes that are ready for each side. The caller removes them.
     pub to_client: Vec<u8>,
     pub to_server: Vec<u8>,
     pub end: Option<End>,
-    /// The status of the server's last response.
+    /// Whether a message waits for the end of its fault. The server must not learn meanwhile that the client has left.
+    pub is_holding: bool,
+    /// Whether it has no room for more bytes of the client.
+    pub is_full: bool,
+    /// The status of the server's last response of HTTP.
     pub status: Option<u16>,
     /// Set when the client has got a short page.
     pub rest_of_page: Option<RestOfPage>,
-    plan: Plan,
-    request: Request,
-    /// `None` after its end.
-    request_body: Option<Body>,
-    response_head: HeadBuffer,
-    response: Option<Response>,
-    /// The bytes that are held back from each side: later requests, and the response.
-    held_from_server: Vec<u8>,
-    held_from_client: Vec<u8>,
-    /// The content of the one body that the plan needs.
-    content: Vec<u8>,
-    /// The bytes of a body with a length that the client gets before the cut.
-    left_to_cut: Option<u64>,
+    /// The reason why a request has passed unchanged. The caller removes it.
+    pub unreadable: Option<Unreadable>,
 }
 
-impl Exchange {
-    /// Begins with the head of the request.
-    pub fn new(request: Request, plan: Plan) -> Exchange {
-        let (to_server, to_client) = match &plan {
-            Plan::RestOfPage(rest) => (rest.request.bytes.clone(), Vec::new()),
-            Plan::Fault(answer, _) if answer.reaches_server() => (request.bytes.clone(), Vec::new()),
-            // A client that has sent its body has to rewind it for a retry, which is the harder case.
-            Plan::Fault(..) if request.expects_continue() => (Vec::new(), b"HTTP/1.1 100 Continue\r\n\r\n".to_vec()),
-            Plan::Fault(..) => (Vec::new(), Vec::new()),
-        };
-        let mut exchange = Exchange {
-            to_client,
-            to_server,
-            end: None,
-            status: None,
-            rest_of_page: None,
-            plan,
-            request_body: Some(request.body()),
-            request,
-            response_head: HeadBuffer::default(),
-            response: None,
-            held_from_server: Vec::new(),
-            held_from_client: Vec::new(),
-            content: Vec::new(),
-            left_to_cut: None,
-        };
-        exchange.add_from_client(&[]);
-        exchange
+pub trait Exchange: Send {
+    fn output(&self) -> &Output;
+
+    fn output_mut(&mut self) -> &mut Output;
+
+    fn add_from_client(&mut self, bytes: &[u8]);
+
+    fn add_from_server(&mut self, bytes: &[u8]);
+
+    /// Ends the fault, as far as that is still possible.
+    fn give_up(&mut self);
+
+    /// Notes that one side has ended the connection.
+    fn note_end(&mut self) {
+        self.give_up();
     }
 
-    /// Notes that the server already has so many bytes of the head.
-    pub fn note_passed(&mut self, count: usize) {
-        self.to_server.drain(..count.min(self.to_server.len()));
-        // It can then get no other head on this connection.
-        if count > 0 {
-            self.continue_first_page();
-        }
+    /// Returns whether the server has no part in the answer.
+    fn is_refusal(&self) -> bool {
+        false
     }
 
-    /// If the request asks for the rest of a page, answers it without the server.
-    fn continue_first_page(&mut self) {
-        if let Plan::RestOfPage(rest) = &self.plan {
-            let page = rest.answer(&self.request, None);
-            self.to_server.clear();
-            self.close_with(&success_with(&page, &self.request));
-        }
+    /// Returns a further request of the connection, which waits for [`Exchange::go_on`].
+    fn next_request(&self) -> Option<Request> {
+        None
     }
 
-    /// Returns the fault that answers in place of the server, if there is one.
-    fn refusal(&self) -> Option<Answer> {
-        match self.plan {
-            Plan::Fault(answer, _) if !answer.reaches_server() => Some(answer),
-            _ => None,
-        }
-    }
-
-    pub fn is_refusal(&self) -> bool {
-        self.refusal().is_some()
-    }
-
-    pub fn add_from_client(&mut self, bytes: &[u8]) {
-        match self.end {
-            Some(End::Unchanged) => return self.to_server.extend_from_slice(bytes),
-            Some(End::Close | End::Reset) => return,
-            None => {}
-        }
-        let (refusal, mut rest) = (self.refusal(), bytes);
-        let keep = |content: &[u8]| {
-            if refusal == Some(Answer::FailedKeys) && self.content.len() < KEPT_BYTES_MAX {
-                self.content.extend_from_slice(content);
-            }
-        };
-        let has_ended = self.request_body.as_mut().map_or(Ok(true), |body| body.take(&mut rest, keep));
-        if let Some(answer) = refusal {
-            if has_ended != Ok(false) {
-                self.close_with(&answer.refusal(&self.request, &self.content));
-            }
-            return;
-        }
-        self.to_server.extend_from_slice(&bytes[..bytes.len() - rest.len()]);
-        self.held_from_server.extend_from_slice(rest);
-        match has_ended {
-            Ok(false) => {}
-            Ok(true) if self.held_from_server.len() < KEPT_BYTES_MAX => self.request_body = None,
-            _ => self.give_up(),
-        }
-    }
-
-    pub fn add_from_server(&mut self, bytes: &[u8]) {
-        match self.end {
-            Some(End::Unchanged) => return self.to_client.extend_from_slice(bytes),
-            Some(End::Close | End::Reset) => return,
-            None if self.refusal().is_some() => return,
-            None => {}
-        }
-        self.held_from_client.extend_from_slice(bytes);
-        if self.read_response(bytes).is_err() || self.held_from_client.len() > KEPT_BYTES_MAX {
-            self.give_up();
-        }
-    }
-
-    /// Lets all bytes pass, unless the request has already been kept from the server.
-    pub fn give_up(&mut self) {
-        if self.end.is_some() || self.is_refusal() {
-            return;
-        }
-        // The server has answered another request than the client's, for example with a signature that has expired.
-        if matches!(self.plan, Plan::RestOfPage(_)) && self.status.is_some() {
-            return self.continue_first_page();
-        }
-        self.to_server.append(&mut self.held_from_server);
-        self.to_client.append(&mut self.held_from_client);
-        self.end = Some(End::Unchanged);
-    }
-
-    fn close_with(&mut self, bytes: &[u8]) {
-        self.to_client.extend_from_slice(bytes);
-        self.end.get_or_insert(End::Close);
-    }
-
-    /// Passes on the held bytes of the response, except for so many at their end.
-    fn pass_all_but(&mut self, kept: usize) {
-        let count = self.held_from_client.len() - kept;
-        self.to_client.extend(self.held_from_client.drain(..count));
-    }
-
-    fn read_response(&mut self, mut input: &[u8]) -> Result<(), Unreadable> {
-        while self.response.is_none() {
-            let Some(head) = self.response_head.take(&mut input)? else { return Ok(()) };
-            let response = Response::parse(&head, &self.request)?;
-            match response.status {
-                101 => return Err(Unreadable::Http2),
-                ..200 => self.pass_all_but(input.len()),
-                status => (self.status, self.response) = (Some(status), Some(response)),
-            }
-        }
-        match self.plan {
-            Plan::Fault(Answer::CutBody, _) => self.cut(input),
-            _ => self.replace(input),
-        }
-    }
-
-    /// A client cannot notice a cut in a body that lasts until the end of its connection, so that one stays whole.
-    fn cut(&mut self, mut input: &[u8]) -> Result<(), Unreadable> {
-        self.pass_all_but(input.len());
-        let response = self.response.as_mut().expect("the head was read");
-        match (response.status, &mut response.body) {
-            (200..300, Body::Length(length @ 1..)) => {
-                let left = self.left_to_cut.get_or_insert(*length / 2);
-                let count = (*left).min(input.len() as u64);
-                *left -= count;
-                self.to_client.extend_from_slice(&input[..count as usize]);
-                self.held_from_client.clear();
-                if *left == 0 {
-                    self.end = Some(End::Close);
-                }
-            }
-            (200..300, body @ Body::Chunked { .. }) => {
-                // A stream may never end, so it is cut in its first chunk.
-                let (whole, mut first) = (input, None);
-                let has_ended = body.take(&mut input, |content| first = first.or(whole.subslice_range(content)))?;
-                if let Some(content) = first {
-                    self.close_with(&whole[..content.start.midpoint(content.end)]);
-                } else if has_ended {
-                    self.give_up();
-                }
-            }
-            _ => self.give_up(),
-        }
-        Ok(())
-    }
-
-    fn replace(&mut self, mut input: &[u8]) -> Result<(), Unreadable> {
-        let response = self.response.as_mut().expect("the head was read");
-        let has_ended = response.body.take(&mut input, |content| self.content.extend_from_slice(content))?;
-        let is_page = response.status == 200 && !response.is_encoded;
-        // These calls send their status before they have their effect. Any other body may be endless.
-        let is_at_work = !has_ended && Answer::ErrorIn200.fits(&RequestKind::of(&self.request));
-        let content = if has_ended { mem::take(&mut self.content) } else { Vec::new() };
-        let page = match self.plan {
-            Plan::Fault(Answer::ErrorAfter(_) | Answer::ResetAfter, _) if is_at_work => return Ok(()),
-            Plan::Fault(Answer::ErrorAfter(status), _) => {
-                self.close_with(&status.error(&self.request));
-                return Ok(());
-            }
-            Plan::Fault(Answer::ResetAfter, _) => {
-                self.end = Some(End::Reset);
-                return Ok(());
-            }
-            _ if !is_page => None,
-            _ if !has_ended => return Ok(()),
-            Plan::RestOfPage(ref rest) => Some(rest.answer(&self.request, Some(&content))),
-            Plan::Fault(_, number) => s3::short_page(&content, &self.request, number).map(|(page, rest)| {
-                self.rest_of_page = Some(rest);
-                page
-            }),
-        };
-        match page {
-            Some(page) => self.close_with(&success_with(&page, &self.request)),
-            None => self.give_up(),
-        }
-        Ok(())
-    }
+    /// Lets that request pass, or begins its fault.
+    fn go_on(&mut self, _plan: Option<Plan>) {}
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::Status;
-    use proptest::{prelude::*, test_runner::RngSeed};
-
-    const PUT: &str = "PUT /lake/a HTTP/1.1\r\nExpect: 100-continue\r\nContent-Length: 4\r\n\r\n";
-    const GET: &str = "GET /lake/a HTTP/1.1\r\n\r\n";
-    const CONTINUE: &str = "HTTP/1.1 100 Continue\r\n\r\n";
-    const OK: &str = "HTTP/1.1 200 OK\r\nContent-Length: 6\r\n\r\n";
-    const CHUNKED: &str = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n";
-
-    fn status(code: u16) -> Status {
-        Status::of_error(code).expect("an error")
-    }
-
-    fn of_s3(line: &str, length: usize) -> String {
-        format!("{line} HTTP/1.1\r\nx-amz-content-sha256: 0\r\nContent-Length: {length}\r\n\r\n")
-    }
-
-    /// Returns what the server and the client get, and the end.
-    fn carry(answer: Answer, [head, body, response]: [&str; 3], piece: usize) -> (String, String, Option<End>) {
-        let mut exchange = Exchange::new(Request::at_start(head.as_bytes()).expect("a head"), Plan::Fault(answer, 0));
-        body.as_bytes().chunks(piece).for_each(|bytes| exchange.add_from_client(bytes));
-        response.as_bytes().chunks(piece).for_each(|bytes| exchange.add_from_server(bytes));
-        let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
-        (text(&exchange.to_server), text(&exchange.to_client), exchange.end)
-    }
-
-    #[test]
-    fn an_error_comes_after_the_whole_request_which_the_server_never_gets() {
-        assert_eq!(carry(Answer::Error(status(429)), [PUT, "dat", ""], 1), (String::new(), CONTINUE.into(), None));
-        let (server, client, end) = carry(Answer::Error(status(429)), [PUT, "data", ""], 1);
-        assert_eq!((server.as_str(), end), ("", Some(End::Close)));
-        assert!(client.starts_with(&format!("{CONTINUE}HTTP/1.1 429")) && client.contains("Retry-After: 1\r\n"));
-        let (_, client, _) = carry(Answer::Error(status(500)), ["HEAD /a HTTP/1.1\r\n\r\n", "", ""], 1);
-        assert!(client.ends_with("\r\n\r\n"), "{client}");
-    }
-
-    #[test]
-    fn an_error_after_the_effect_keeps_the_next_request_from_the_server() {
-        for piece in [1, 1000] {
-            let sent = [PUT, &format!("data{GET}"), &format!("{CONTINUE}{OK}stored")];
-            let (server, client, end) = carry(Answer::ErrorAfter(status(502)), sent, piece);
-            assert_eq!((server, end), (format!("{PUT}data"), Some(End::Close)));
-            assert!(client.starts_with(&format!("{CONTINUE}HTTP/1.1 502")) && !client.contains("200"), "{client}");
-        }
-    }
-
-    #[test]
-    fn a_call_that_answers_before_its_effect_is_reset_only_at_its_end() {
-        let end =
-            |body| carry(Answer::ResetAfter, [&of_s3("POST /b/a?uploadId=1", 0), "", &format!("{OK}{body}")], 9).2;
-        assert_eq!([end("   "), end("   ok.")], [None, Some(End::Reset)]);
-    }
-
-    #[test]
-    fn a_body_is_cut_only_where_the_client_can_notice_it() {
-        let cut = |response: &str| carry(Answer::CutBody, [GET, "", response], 1000);
-        assert_eq!(cut(&format!("{OK}abcdef")), (GET.into(), format!("{OK}abc"), Some(End::Close)));
-        assert_eq!(cut(&format!("{CHUNKED}4\r\nabcd\r\n0\r\n\r\n")).1, format!("{CHUNKED}4\r\nab"));
-        for whole in ["HTTP/1.1 200 OK\r\n\r\nall", &format!("{CHUNKED}0\r\n\r\n"), &OK.replace("200", "404")] {
-            assert_eq!(cut(whole), (GET.into(), whole.into(), Some(End::Unchanged)));
-        }
-    }
-
-    #[test]
-    fn each_key_of_a_batch_fails_with_its_own_spelling() {
-        let batch = "<Delete><Quiet/><Object><Key>a&amp;b</Key></Object><Object><Key>c</Key></Object></Delete>";
-        let (_, client, _) = carry(Answer::FailedKeys, [&of_s3("POST /b?delete", batch.len()), batch, ""], 7);
-        assert!(client.starts_with("HTTP/1.1 200") && client.contains("<Error><Key>a&amp;b</Key><Code>"), "{client}");
-        assert_eq!(client.matches("InternalError").count(), 2);
-    }
-
-    #[test]
-    fn the_rest_of_a_page_comes_also_if_the_first_request_cannot_be_repeated() {
-        let request =
-            |query| Request::at_start(of_s3(&format!("GET /b?list-type=2{query}"), 0).as_bytes()).expect("a head");
-        let page = b"<ListBucketResult><Contents><Key>a</Key></Contents></ListBucketResult>";
-        let (_, rest) = s3::short_page(page, &request(""), 1).expect("a page");
-        let begin = || Exchange::new(request("&continuation-token=whitewater1x"), Plan::RestOfPage(rest.clone()));
-        let (mut refused, mut divided) = (begin(), begin());
-        refused.add_from_server(b"HTTP/1.1 403 Forbidden\r\nContent-Length: 0\r\n\r\n");
-        divided.note_passed(9);
-        for exchange in [refused, divided] {
-            let client = String::from_utf8_lossy(&exchange.to_client);
-            assert!(client.starts_with("HTTP/1.1 200") && client.contains("<Key>a</Key>"), "{client}");
-            assert_eq!((exchange.to_server.len(), exchange.end), (0, Some(End::Close)));
-        }
-    }
-
-    proptest! {
-        #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
-        #[test]
-        fn a_response_passes_whole_unless_the_fault_ends_its_connection(
-            response in "(HTTP/1.1 (100|101|200|404) A\r\n|Content-Length: [0-3]\r\n|Transfer-Encoding: chunked\r\n|\r\n|[0-2x]){0,14}",
-            answer in prop::sample::select(&[Answer::CutBody, Answer::ResetAfter, Answer::ShortPage][..]),
-            piece in 1..50_usize,
-        ) {
-            let (server, client, end) = carry(answer, [GET, "", &response], piece);
-            prop_assert_eq!(server, GET);
-            prop_assert!(response.starts_with(&client));
-            prop_assert!(end != Some(End::Unchanged) || client == response);
+impl Request {
+    /// Begins the exchange with the head of this request. The server already has `passed` bytes of that.
+    pub fn exchange(self, plan: Plan, passed: usize) -> Box<dyn Exchange> {
+        assert!(self.allows_fault_after(passed));
+        match (self, plan) {
+            (Request::Http(request), plan) => {
+                let mut exchange = HttpExchange::new(request, plan);
+                exchange.note_passed(passed);
+                Box::new(exchange)
+            }
+            (Request::Kafka(request), Plan::Fault(answer, _)) => Box::new(KafkaExchange::new(request, answer)),
+            (Request::Kafka(_), Plan::RestOfPage(_)) => unreachable!("only a request of HTTP asks for a page"),
         }
     }
 }

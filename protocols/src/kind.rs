@@ -1,6 +1,6 @@
-//! The name of a request: its method, the shape of its path, its call of S3, and its condition.
+//! The name of a request. For HTTP, it has its method, the shape of its path, its call of S3, and its condition.
 
-use crate::{Request, s3};
+use crate::{Request, http, kafka::Api, s3};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
@@ -13,16 +13,20 @@ const WORD_BYTES_MAX: usize = 24;
 const SEGMENT_BYTES_MAX: usize = 48;
 const EXTENSION_BYTES_MAX: usize = 8;
 
-/// Both the name of a request and a pattern for others, such as `PUT /lake/*/manifest if-none-match`.
+/// Both the name of a request and a pattern for others, such as `PUT /lake/*/manifest if-none-match` or `EndTxn commit`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct RequestKind {
+    /// For Kafka, the name of its API.
     pub method: String,
     /// The segments of the path. In each, `*` stands for any text.
     pub path: Vec<String>,
+    /// For Kafka, the word after that name.
     call: Option<String>,
     condition: Option<String>,
     /// No part of the name, so a pattern does not know it.
     pub(crate) is_of_s3: bool,
+    #[serde(default)]
+    is_of_kafka: bool,
 }
 
 /// In the order in which a search tries them.
@@ -35,6 +39,18 @@ pub enum Access {
 
 impl RequestKind {
     pub fn of(request: &Request) -> RequestKind {
+        match request {
+            Request::Http(request) => RequestKind::of_http(request),
+            Request::Kafka(request) => RequestKind::of_kafka(request.api, request.detail),
+        }
+    }
+
+    fn of_kafka(api: Api, detail: Option<&str>) -> RequestKind {
+        let (method, call) = (api.name.to_owned(), detail.map(str::to_owned));
+        RequestKind { method, path: Vec::new(), call, condition: None, is_of_s3: false, is_of_kafka: true }
+    }
+
+    pub(crate) fn of_http(request: &http::Request) -> RequestKind {
         let mut path = Vec::from_iter(segments(request.path()).take(SEGMENTS_MAX + 1).map(shape));
         if let Some(rest) = path.get_mut(SEGMENTS_MAX) {
             REST.clone_into(rest);
@@ -46,14 +62,18 @@ impl RequestKind {
             call: s3::call_of(request).filter(|_| is_of_s3).map(|call| call.name.to_owned()),
             condition: CONDITIONS.into_iter().find(|name| request.field(name).is_some()).map(str::to_owned),
             is_of_s3,
+            is_of_kafka: false,
         }
     }
 
-    /// Returns `None` for a text that does not begin with a method and a path.
+    /// Returns `None` for a text that does not begin with a method and a path, and is no name of Kafka.
     ///
     /// # Errors
     /// Returns a sentence if the rest is wrong.
     pub fn parse(text: &str) -> Option<Result<RequestKind, String>> {
+        if let Some(kind) = RequestKind::parse_kafka(text) {
+            return Some(Ok(kind));
+        }
         let mut words = text.split_whitespace().peekable();
         let method = words.next().filter(|method| method.bytes().all(|byte| byte.is_ascii_uppercase()))?;
         let path = words.next().filter(|path| path.starts_with('/'))?;
@@ -68,12 +88,31 @@ impl RequestKind {
             )));
         }
         let path = segments(path).map(str::to_owned).collect();
-        Some(Ok(RequestKind { method: method.to_owned(), path, call, condition, is_of_s3: false }))
+        Some(Ok(RequestKind { method: method.to_owned(), path, call, condition, is_of_s3: false, is_of_kafka: false }))
+    }
+
+    fn parse_kafka(text: &str) -> Option<RequestKind> {
+        let mut words = text.split_whitespace();
+        let (api, detail) = (Api::named(words.next()?)?, words.next());
+        let is_whole = detail.is_none_or(|word| api.has_detail(word)) && words.next().is_none();
+        is_whole.then(|| RequestKind::of_kafka(api, detail))
+    }
+
+    /// Returns the API of a request of Kafka, and the word after its name.
+    pub(crate) fn kafka(&self) -> Option<(Api, Option<&str>)> {
+        Some((Api::named(&self.method).filter(|_| self.is_of_kafka)?, self.call.as_deref()))
+    }
+
+    pub fn is_of_kafka(&self) -> bool {
+        self.is_of_kafka
     }
 
     /// Returns whether this pattern describes a request.
     pub fn covers(&self, request: &Request) -> bool {
         let own = RequestKind::of(request);
+        let Request::Http(request) = request else {
+            return self.is_of_kafka && self.method == own.method && (self.call.is_none() || self.call == own.call);
+        };
         let mut actual = segments(request.path());
         for pattern in &self.path {
             match actual.next() {
@@ -87,6 +126,9 @@ impl RequestKind {
     }
 
     pub fn access(&self) -> Access {
+        if let Some((api, _)) = self.kafka() {
+            return api.access();
+        }
         match (self.method.as_str(), &self.condition) {
             ("GET" | "HEAD" | "OPTIONS" | "TRACE", _) => Access::Read,
             (_, Some(_)) => Access::ConditionalWrite,
@@ -105,7 +147,10 @@ impl RequestKind {
 
 impl fmt::Display for RequestKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} /{}", self.method, self.path.join("/"))?;
+        f.write_str(&self.method)?;
+        if !self.is_of_kafka {
+            write!(f, " /{}", self.path.join("/"))?;
+        }
         self.call.iter().chain(&self.condition).try_for_each(|word| write!(f, " {word}"))
     }
 }

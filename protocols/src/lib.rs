@@ -5,6 +5,8 @@
 //! | --- | --- |
 //! | `http` | finds the heads and the ends of HTTP/1.1 messages (RFC 9112) |
 //! | `s3` | the calls of S3, and the XML of its answers |
+//! | `kafka` | the frames of Kafka's protocol, and the error codes that a broker may give |
+//! | `request`, `unreadable` | tell the protocols apart |
 //! | `kind` | gives requests names without their IDs |
 //! | `answer` | the faults, and the requests that they fit |
 //! | `exchange` | carries one request and its answer through a fault |
@@ -14,11 +16,17 @@
 mod answer;
 mod exchange;
 mod http;
+mod kafka;
 mod kind;
+mod request;
 mod s3;
+mod unreadable;
 
 pub use answer::{Answer, Status, is_injected};
-pub use exchange::{End, Exchange, Plan};
-pub use http::{Request, Requests, Unreadable, is_interim};
+pub use exchange::{End, Exchange, Output, Plan};
+pub use http::is_interim;
+pub use kafka::Code;
 pub use kind::{Access, RequestKind};
+pub use request::{Request, Requests};
 pub use s3::RestOfPage;
+pub use unreadable::Unreadable;

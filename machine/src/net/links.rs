@@ -21,13 +21,13 @@ pub trait Links: Deref<Target = LinkTable> + Send + Sync {
     /// Returns what the links between clients and these nodes have counted since the start.
     fn client_counters(&self, nodes: &[String]) -> ClientProxyCounters;
 
-    /// Gives HTTP requests other answers. Only a switch can.
+    /// Gives requests other answers. Only a switch can.
     #[doc(hidden)]
     fn intercept(&self, _rule: AnswerRule) -> Option<Interception> {
         None
     }
 
-    /// Returns a sample of the HTTP requests that such rules have seen.
+    /// Returns a sample of the requests that such rules have seen.
     #[doc(hidden)]
     fn seen_requests(&self) -> Sample {
         Sample::default()

@@ -1,6 +1,6 @@
 //! The first line and the fields of a message.
 
-use super::{Body, Requests, Unreadable};
+use super::{Body, Unreadable};
 use httparse::{EMPTY_HEADER, Header};
 use std::mem;
 
@@ -89,11 +89,9 @@ pub struct Request {
 
 impl Request {
     /// Returns the request whose whole head is at the start of these bytes.
-    pub fn at_start(mut bytes: &[u8]) -> Option<Request> {
-        if !Requests::may_begin_with(bytes) {
-            return None;
-        }
-        Requests::default().next(&mut bytes).ok()?
+    #[cfg(test)]
+    pub(crate) fn at_start(mut bytes: &[u8]) -> Option<Request> {
+        super::Requests::default().next(&mut bytes).ok()?
     }
 
     pub(super) fn parse(bytes: Vec<u8>) -> Result<Request, Unreadable> {

@@ -6,7 +6,7 @@ mod xml;
 pub use page::RestOfPage;
 pub(crate) use page::short_page;
 
-use crate::{Answer, Request};
+use crate::{Answer, http::Request};
 use xml::Element;
 
 pub(crate) struct Call {

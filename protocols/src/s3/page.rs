@@ -5,7 +5,7 @@
 //! If the new answer cannot continue the listing, the rest of the first answer does: without the fault, the client would have got that.
 
 use super::{DECLARATION, xml::Element};
-use crate::Request;
+use crate::http::Request;
 use percent_encoding::percent_decode_str;
 use quick_xml::escape::escape;
 use std::sync::Arc;
@@ -24,7 +24,8 @@ pub struct RestOfPage {
 }
 
 impl RestOfPage {
-    pub fn is_asked_by(&self, request: &Request) -> bool {
+    pub fn is_asked_by(&self, request: &crate::Request) -> bool {
+        let crate::Request::Http(request) = request else { return false };
         request.query(TOKEN).is_some_and(|token| token.starts_with(&self.prefix))
     }
 

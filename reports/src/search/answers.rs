@@ -1,4 +1,4 @@
-//! Shows the kinds of HTTP requests that a search has seen, with the answers that each has had.
+//! Shows the kinds of requests that a search has seen, with the answers that each has had.
 
 use crate::html::prose;
 use maud::{Markup, html};
@@ -12,7 +12,7 @@ pub(super) fn section(state: &State) -> Markup {
     };
     html! {
         @if !state.coverage.answers.is_empty() {
-            h2 { "Answers to HTTP requests" }
+            h2 { "Answers to requests" }
             table.events {
                 tr { th { "request" } th { "tried" } th { "not tried" } }
                 @for (request, answers) in &state.coverage.answers {

@@ -60,7 +60,7 @@ impl Progress {
                 features.possible_pairs,
             ),
             of_points("kinds of messages", &coverage.messages),
-            Share::of_tallies("answers to HTTP requests", coverage.all_answers()),
+            Share::of_tallies("answers to requests", coverage.all_answers()),
             Share::new(
                 "scenarios",
                 coverage.scenarios.values().filter(|trials| **trials > 0).count(),

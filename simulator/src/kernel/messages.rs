@@ -104,7 +104,7 @@ impl Kernel {
     fn follow_message(&mut self, flow: Flow, bytes: &[u8]) -> Option<Fate> {
         let flows = &mut self.messages.flows;
         let reverse = flows.get_mut(&flow.id.reversed());
-        let is_response = reverse.as_ref().is_some_and(|past| past.stream.has_http());
+        let is_response = reverse.as_ref().is_some_and(|past| past.stream.has_request());
         let request = reverse.filter(|_| !(is_response && is_interim(bytes))).and_then(|past| past.request.take());
         let new = || Past { unreadable: Unreadable::of_opening(bytes), ..Past::default() };
         let past = if flow.id.is_stream() { flows.entry(flow.id).or_insert_with(new) } else { &mut Past::default() };
@@ -118,7 +118,7 @@ impl Kernel {
         }
         let content = request.as_ref().unwrap_or(&own).content.clone();
         let message = Message { from, to, is_answer: request.is_some(), content, stack: 0 };
-        // The further parts of a request or a response of HTTP are no kinds of their own.
+        // The further parts of a named request or of its response are no kinds of their own.
         if request.is_some() || !(is_response || own.is_body) {
             self.add_to_sample(&message);
         }

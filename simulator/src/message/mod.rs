@@ -1,6 +1,6 @@
 //! Tells the messages between hosts apart. A message is the payload of one system call.
 //!
-//! A request of HTTP has a name. Any other message is known by its first words, or else by its length and its stack. Most answers
+//! A request of HTTP or Kafka has a name. Any other message is known by its first words, or else by its length and its stack. Most answers
 //! look alike, so an answer is known by its request.
 
 mod words;
@@ -128,7 +128,7 @@ impl Content {
 pub struct Stream {
     /// The words of the last message with several ones: all of them, and the certain ones.
     words: [Vec<String>; 2],
-    /// The last request of HTTP. The messages that follow it are its body.
+    /// The last request with a name. The messages that follow it are its body.
     request: Option<Request>,
 }
 
@@ -137,10 +137,10 @@ pub struct Stream {
 pub struct Described {
     /// Its kind.
     pub content: Content,
-    /// Whether it only continues a request of HTTP.
+    /// Whether it only continues a request with a name.
     pub is_body: bool,
-    /// Schedules may describe it by all of its words.
-    with_all_words: Content,
+    /// Schedules may describe it by its certain words, or by all of them.
+    by_words: [Content; 2],
     length: usize,
     request: Option<Request>,
 }
@@ -155,11 +155,18 @@ impl Stream {
         if let Some(head) = head {
             self.request = Some(head).filter(|head| !head.may_upgrade());
         }
-        let content = self.request.as_ref().map_or(by_words, |request| Content::Request(RequestKind::of(request)));
-        Described { content, is_body, with_all_words, length: bytes.len(), request: self.request.clone() }
+        let content =
+            self.request.as_ref().map_or(by_words.clone(), |request| Content::Request(RequestKind::of(request)));
+        Described {
+            content,
+            is_body,
+            by_words: [by_words, with_all_words],
+            length: bytes.len(),
+            request: self.request.clone(),
+        }
     }
 
-    pub fn has_http(&self) -> bool {
+    pub fn has_request(&self) -> bool {
         self.request.is_some()
     }
 }
@@ -168,8 +175,13 @@ impl Described {
     /// `is_answered` says that the pattern means the answer, which follows the last part of a request.
     pub fn fits(&self, pattern: &Content, is_answered: bool) -> bool {
         match (pattern, &self.request) {
-            (Content::Request(kind), Some(request)) => (is_answered || !self.is_body) && kind.covers(request),
-            _ => [&self.content, &self.with_all_words].iter().any(|content| pattern.covers(content, self.length)),
+            (Content::Request(kind), Some(request)) if kind.covers(request) => is_answered || !self.is_body,
+            // Another protocol may have the same word, such as `Heartbeat`.
+            (Content::Request(kind), None | Some(Request::Http(_))) if kind.is_of_kafka() => {
+                let first = words(kind.to_string().as_bytes());
+                self.fits(&Content::Words { first, after: Vec::new() }, is_answered)
+            }
+            _ => self.by_words.iter().any(|content| pattern.covers(content, self.length)),
         }
     }
 }

@@ -116,7 +116,7 @@ status=$(curl -o /dev/null -w '%{http_code}' -X POST $url)
     let said = system.run("search --system system.toml --deterministic --jobs 1 --trials 8 --seed 1", 1);
     assert_has(&said, &["stored twice", "answer error-after 500, as clients sends `POST /orders/*` to n1"]);
     let report = std::fs::read_to_string(system.folder().join("runs/search/report.html")).expect("a report");
-    assert_has(&report, &["Answers to HTTP requests", "error-after 502 for all retries"]);
+    assert_has(&report, &["Answers to requests", "error-after 502 for all retries"]);
     let said = system.run("explain runs/search/findings/1/run", 0);
     assert_has(&said, &["which did not read it", "got `HTTP/1.1 500 Internal Server Error` from the fault instead"]);
 }

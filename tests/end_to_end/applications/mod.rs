@@ -1,6 +1,7 @@
 //! Applications on a database: faults at messages and on the links of scripts, dependencies, supervisors and hangs.
 
 mod answers;
+mod kafka;
 mod stories;
 mod suites;
 

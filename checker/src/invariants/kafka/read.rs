@@ -117,7 +117,10 @@ impl<'a> Reader<'a> {
                 Some(outcome) => Some(self.add_send(at, key, value, outcome)?),
                 None => None,
             },
-            ("poll", [] | [Value::Null]) => Some(self.add_unanswered_poll(at)),
+            ("poll", [] | [Value::Null]) => {
+                self.add_unanswered_poll(at);
+                Some(())
+            }
             ("poll", [polled]) => self.add_poll(at, polled),
             ("audit", [] | [Value::Null]) | ("committed", [] | [Value::Null | Value::Array(_)]) => Some(()),
             ("audit", [logs]) => self.add_audit(at, logs),

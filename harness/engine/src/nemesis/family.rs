@@ -19,7 +19,7 @@ pub struct Family {
 
 /// Returns the families of `all`, from which `swarm` draws. Upgrades are not among them, because they need a program that
 /// only the user can name. Neither is damage that a correct system may not notice, nor a fault that only a simulation has, nor mere load,
-/// nor one that needs HTTP.
+/// nor one that needs HTTP or Kafka.
 pub fn usual_families() -> impl Iterator<Item = &'static Family> {
     FAMILIES.iter().filter(|family| family.kinds[0].traits.answer.is_none()).filter(|family| {
         ![Need::NewProgram, Need::UnknownFiles, Need::Simulator, Need::SimulatedTcp, Need::Rate]

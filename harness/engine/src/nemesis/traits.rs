@@ -83,7 +83,7 @@ pub struct Traits {
     /// Set if the fault holds back the message for which it waits, or breaks its connection.
     #[doc(hidden)]
     pub message_fate: Option<Fate>,
-    /// Set if the fault answers an HTTP request.
+    /// Set if the fault answers a request of HTTP or Kafka.
     #[doc(hidden)]
     pub answer: Option<fn(&Parameters) -> Answer>,
     /// The parameter that a search draws in its own way.

@@ -1,7 +1,8 @@
 //! Turns a message into the text that a developer would recognise. It leaves out the framing of HTTP, Redis and PostgreSQL, and
-//! all bytes that are not text.
+//! all bytes that are not text. A request of Kafka gets its name.
 
 use whitewater_model::mask::is_control;
+use whitewater_protocols::{Request, RequestKind};
 
 /// Ends a text that lacks the end of its message.
 pub const CUT: &str = "…";
@@ -20,7 +21,8 @@ pub fn readable(bytes: &[u8]) -> String {
     let text = of_tagged_frames(bytes).unwrap_or_else(|| {
         let start = &bytes[..bytes.len().min(BYTES_MAX)];
         let text = String::from_utf8_lossy(start);
-        of_http(&text).or_else(|| of_redis(&text)).unwrap_or_else(|| words(&text, WORD_MIN))
+        let known = of_http(&text).or_else(|| of_redis(&text)).or_else(|| of_kafka(start));
+        known.unwrap_or_else(|| words(&text, WORD_MIN))
     });
     // The quotes of JSON would take a third of a line.
     let text = if text.contains("\":") { text.replace("\": ", ":").replace('"', "") } else { text };
@@ -71,6 +73,11 @@ fn of_http(text: &str) -> Option<String> {
     Some(Vec::from_iter(first.chain([body]).chain(headers).map(|part| words(part, WORD_MIN))).join(" "))
 }
 
+fn of_kafka(bytes: &[u8]) -> Option<String> {
+    let kind = Request::at_start(bytes).map(|request| RequestKind::of(&request)).filter(RequestKind::is_of_kafka)?;
+    Some(format!("{kind} {}", words(&String::from_utf8_lossy(bytes), WORD_MIN)))
+}
+
 fn of_redis(text: &str) -> Option<String> {
     let length = |line: &str| line.strip_prefix(['*', '$', '>', '%', '~'])?.parse::<i32>().ok();
     let (first, _) = text.split_once("\r\n")?;
@@ -105,6 +112,7 @@ mod tests {
             (&b"C\0\0\0\x0fINSERT 0 1\0Z\0\0\0\x05I"[..], "INSERT 0 1"),
             (b"X\0\0\0\x04", ""),
             (b"*2\r\n$3\r\nGET\r\n$1\r\n7\r\n", "GET 7"),
+            (b"\0\0\0\x16\0\x01\0\x04\0\0\0\x01\0\x04shop\0\x06orders", "Fetch shop orders"),
             (b"POST /pay HTTP/1.1\r\nHost: n1\r\nContent-Length: 4\r\n\r\nid=7", "POST /pay id=7"),
             (b"\x08\x01Z\x12\x06job-17\xff", "job-17"),
             (br#"{"id": 7, "to": "a"}"#, "{id:7, to:a}"),

@@ -19,13 +19,13 @@ pub(super) const FAMILY: Family = Family {
 };
 
 const STATUSES: Parameter = Parameter::new(STATUS, "the status code", Domain::Words(&["500", "502", "503", "429"]));
-const HIT_REQUESTS: Parameter = Parameter::new(
+pub(super) const HIT_REQUESTS: Parameter = Parameter::new(
     REQUESTS,
     "`one` request, also its `retries`, or `all` that fit, until the fault ends",
     Domain::Words(&REACHES),
 );
 
-const fn traits(answer: fn(&Parameters) -> Answer, words: &'static str) -> Traits {
+pub(super) const fn traits(answer: fn(&Parameters) -> Answer, words: &'static str) -> Traits {
     Traits {
         answer: Some(answer),
         needs_no_target: true,
@@ -56,7 +56,7 @@ const ERROR_AFTER: FaultKind = FaultKind {
     ..ERROR_BEFORE
 };
 
-const RESET_AFTER: FaultKind = FaultKind {
+pub(super) const RESET_AFTER: FaultKind = FaultKind {
     name: "reset-after",
     summary: "the server carries out a request, but the client's connection is reset",
     parameters: &[],
@@ -116,17 +116,21 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
         Ok(begun) => begun,
         Err(reason) => return fault.evidence.note = reason,
     };
-    if planned.kind.parameters.contains(&HIT_REQUESTS) {
-        fault.summary += &format!(" {}", planned.parameters.word(STATUS));
+    if let Some(name) = planned.error_parameter() {
+        fault.summary += &format!(" {}", planned.parameters.word(name));
     }
     let told_errors = &context.cluster.activity.told_errors;
     if let Some(status) = answer.error() {
         told_errors.begin(fault.id, status, interception.recipients());
     }
-    if planned.reach() == Reach::One {
+    if planned.reach() == Reach::One && !answer.lasts() {
         context.begin(fault, "1 request got this answer");
     } else {
-        fault.summary += if planned.reach() == Reach::All { " for all requests" } else { " for all retries" };
+        fault.summary += match planned.reach() {
+            Reach::All => " for all requests",
+            Reach::Retries => " for all retries",
+            Reach::One | Reach::Client => "",
+        };
         // A server that only refuses is of no more use than one that is cut off.
         fault.links_impaired = context.cluster.links().counters().into_keys().collect();
         context.begin(fault, "under way");

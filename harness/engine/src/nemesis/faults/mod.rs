@@ -45,6 +45,7 @@ cfg_if! { if #[cfg(all())] {
     mod stop;
     mod message;
     mod answer;
+    mod kafka;
 }}
 
 pub(crate) use corrupt::UNEXPLAINED;

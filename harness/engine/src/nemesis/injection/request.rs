@@ -1,4 +1,4 @@
-//! Waits for the HTTP request that gets the answer of a fault.
+//! Waits for the request that gets the answer of a fault.
 
 use super::{PlannedFault, run::NemesisContext};
 use crate::{

@@ -1,4 +1,4 @@
-//! The parameters of the faults that answer HTTP requests, and the nodes that they concern.
+//! The parameters of the faults that answer requests, and the nodes that they concern.
 
 use super::{Parameters, PlannedFault, Value, message::AwaitedMessage, role::ROLE};
 use crate::{
@@ -7,9 +7,10 @@ use crate::{
     test::Test,
 };
 use simulator::message::Content;
-use whitewater_protocols::{Answer, Status};
+use whitewater_protocols::{Answer, Code, Status};
 
 pub(in crate::nemesis) const STATUS: &str = "status";
+pub(in crate::nemesis) const CODE: &str = "code";
 pub(in crate::nemesis) const REQUESTS: &str = "requests";
 /// The values of that parameter.
 pub(in crate::nemesis) const REACHES: [&str; 3] = ["one", "retries", "all"];
@@ -17,6 +18,10 @@ pub(in crate::nemesis) const REACHES: [&str; 3] = ["one", "retries", "all"];
 impl Parameters {
     pub(in crate::nemesis) fn status(&self) -> Status {
         self.word(STATUS).parse().ok().and_then(Status::of_error).expect("only known codes are allowed")
+    }
+
+    pub(in crate::nemesis) fn code(&self) -> Code {
+        Code::named(self.word(CODE)).expect("only known codes are allowed")
     }
 }
 
@@ -27,15 +32,23 @@ impl PlannedFault {
     }
 
     pub(in crate::nemesis) fn reach(&self) -> Reach {
-        let has_choice = self.kind.parameters.iter().any(|parameter| parameter.name == REQUESTS);
+        if self.answer() == Some(Answer::CutOff) {
+            return Reach::Client;
+        }
+        let has_choice = self.error_parameter().is_some();
         let position = REACHES.iter().position(|word| has_choice && *word == self.parameters.word(REQUESTS));
         [Reach::One, Reach::Retries, Reach::All][position.unwrap_or(0)]
     }
 
+    /// Returns the name of the parameter that chooses the error, if its kind has several.
+    pub(in crate::nemesis) fn error_parameter(&self) -> Option<&'static str> {
+        self.kind.parameters.iter().map(|parameter| parameter.name).find(|name| [STATUS, CODE].contains(name))
+    }
+
     /// Chooses the error of a kind that has several.
     #[doc(hidden)]
-    pub fn set_error(&mut self, status: &'static str, hits_retries: bool) {
-        self.parameters.set(STATUS, Value::Word(status));
+    pub fn set_error(&mut self, error: &'static str, hits_retries: bool) {
+        self.parameters.set(self.error_parameter().expect("the kind has several errors"), Value::Word(error));
         self.parameters.set(REQUESTS, Value::Word(REACHES[usize::from(hits_retries)]));
     }
 

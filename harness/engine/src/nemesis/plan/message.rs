@@ -49,6 +49,7 @@ fn parse_content(text: &str) -> Option<(Content, &str)> {
     }
     if let Some((quoted, rest)) = text.strip_prefix('`').and_then(|text| text.split_once('`'))
         && let Some(request) = RequestKind::parse(quoted)
+        && after(rest, "after").is_none()
     {
         return Some((Content::Request(request.ok()?), rest));
     }

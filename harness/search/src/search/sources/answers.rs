@@ -1,4 +1,4 @@
-//! Gives each kind of HTTP request to a dependency each answer that fits it.
+//! Gives each kind of request to a dependency each answer that fits it.
 //!
 //! Simulations show the kinds, and how often they come. Most come again and again, and the start of a system costs more than a
 //! fault, so a trial has many faults. All wait from its start, and each request gets at most one of them. Without simulations, a first trial gives the answers to any request, and so shows the kinds.
@@ -38,12 +38,24 @@ const RETRIES: [Duration; 2] = [Duration::from_secs(2), Duration::from_secs(8)];
 /// A trial is cut to this part of the rest of the budget. The other part is for its start and its checks.
 const LAST_TRIAL_SHARE: f64 = 0.6;
 
-/// The status, and whether all retries get it.
+/// The status or the code, and whether all retries get it.
 type Error = (&'static str, bool);
 
 /// A client treats most statuses alike, so each comes only once or twice. Retries hide a single error before the effect.
 const ERRORS_BEFORE: [Error; 3] = [("500", true), ("503", false), ("429", false)];
 const ERRORS_AFTER: [Error; 2] = [("500", false), ("502", true)];
+/// The same for Kafka. Each code that makes a client look for another broker comes once, and each other one also lasts.
+const CODES_BEFORE: [Error; 5] = [
+    ("NOT_LEADER_OR_FOLLOWER", false),
+    ("NOT_ENOUGH_REPLICAS", true),
+    ("NOT_COORDINATOR", false),
+    ("COORDINATOR_NOT_AVAILABLE", false),
+    ("COORDINATOR_LOAD_IN_PROGRESS", true),
+];
+const CODES_AFTER: [Error; 3] =
+    [("REQUEST_TIMED_OUT", false), ("NOT_LEADER_OR_FOLLOWER", false), ("COORDINATOR_NOT_AVAILABLE", false)];
+/// A delay or a cut lasts at most so long. By default, a client of Kafka waits 30 s for a response, and its session lasts 45 s.
+const DELAY_MAX: Duration = Duration::from_secs(60);
 
 /// One answer, as a search counts it.
 #[derive(Clone, Copy)]
@@ -66,7 +78,9 @@ impl Choice {
     fn fits(&self, request: &RequestKind) -> bool {
         let is_useful = match self.answer {
             // For a read, it makes no difference whether the server has got it.
-            Answer::ErrorAfter(_) => request.access() != Access::Read,
+            Answer::ErrorAfter(_) | Answer::SlowReply | Answer::LateRequest | Answer::CutOff => {
+                request.access() != Access::Read
+            }
             Answer::CutBody => request.usually_gets_body(),
             _ => true,
         };
@@ -77,9 +91,20 @@ impl Choice {
         matches!(self.error, Some((_, true)))
     }
 
+    /// Returns the longest time for which it keeps its client waiting, in a trial that may last so long.
+    fn patience(&self, longest: Duration) -> Duration {
+        if self.answer.lasts() {
+            (longest / 2).clamp(RETRIES[1], DELAY_MAX)
+        } else if self.hits_retries() {
+            RETRIES[1]
+        } else {
+            Duration::ZERO
+        }
+    }
+
     /// Returns whether the client learns that nothing has happened, and can simply ask again.
     fn is_mild(&self) -> bool {
-        matches!((self.answer, self.error), (Answer::Error(_), Some((_, false))))
+        matches!((self.answer, self.error), (Answer::Error(_) | Answer::Code(_), Some((_, false))))
     }
 }
 
@@ -131,6 +156,8 @@ impl Space {
             let errors = match fault.answer() {
                 Some(Answer::Error(_)) => ERRORS_BEFORE.map(Some).to_vec(),
                 Some(Answer::ErrorAfter(_)) => ERRORS_AFTER.map(Some).to_vec(),
+                Some(Answer::Code(_)) => CODES_BEFORE.map(Some).to_vec(),
+                Some(Answer::CodeAfter(_)) => CODES_AFTER.map(Some).to_vec(),
                 _ => vec![None],
             };
             for error in errors {
@@ -294,18 +321,17 @@ impl Answers {
         }
         end += BACKOFF * chosen.len() as u32;
         // The oldest fault gets a request, and one that hits retries keeps the others waiting for long.
-        chosen.sort_by_key(|pair| pair.choice.hits_retries());
-        if chosen.iter().any(|pair| pair.choice.hits_retries()) {
-            end += RETRIES[1];
-        }
+        chosen.sort_by_key(|pair| pair.choice.patience(longest));
+        end += chosen.last().map_or(Duration::ZERO, |pair| pair.choice.patience(longest));
         let mut planned = Planned::new();
         let has_stalls = chosen.iter().all(|pair| pair.turn > 0) && timeline.rng.half();
         for pair in chosen {
             let Some(mut fault) = fault_of(pair.choice, timeline) else { continue };
             fault.await_messages(&pair.known.message, pair.occurrence());
             planned.insert(fault.random, pair.names);
-            let length = between(&mut timeline.rng, RETRIES[0], RETRIES[1]);
-            timeline.add(fault, Duration::ZERO, if pair.choice.hits_retries() { length } else { PERIOD_MIN });
+            let patience = pair.choice.patience(longest);
+            let length = between(&mut timeline.rng, RETRIES[0], patience.max(RETRIES[1]));
+            timeline.add(fault, Duration::ZERO, if patience.is_zero() { PERIOD_MIN } else { length });
             if has_stalls && timeline.rng.seldom() {
                 let start = end.mul_f64(timeline.rng.random());
                 self.stall_writer(timeline, start);
@@ -335,10 +361,10 @@ fn fault_of(choice: Choice, timeline: &mut Timeline) -> Option<PlannedFault> {
     Some(fault)
 }
 
-/// Adds a fault for each answer, and returns the end of the trial.
+/// Adds a fault for each answer of HTTP, of which the reset also fits Kafka, and returns the end of the trial.
 fn at_any_request(timeline: &mut Timeline, choices: &[Choice]) -> Duration {
     let mut now = Duration::ZERO;
-    for choice in choices {
+    for choice in choices.iter().filter(|choice| !choice.answer.is_of_kafka()) {
         let Some(fault) = fault_of(*choice, timeline) else { continue };
         now += timeline.brief_time();
         timeline.add(fault, now, RETRIES[0]);

@@ -33,7 +33,7 @@ pub struct Coverage {
     #[doc(hidden)]
     #[serde(default)]
     pub messages: Points,
-    /// The faults by the kind of their HTTP request, and then by their answer.
+    /// The faults by the kind of their request, and then by their answer.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub answers: BTreeMap<String, BTreeMap<String, Tally>>,

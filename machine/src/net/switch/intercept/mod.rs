@@ -1,4 +1,4 @@
-//! Changes the answers to HTTP requests.
+//! Changes the answers to the requests of HTTP and Kafka.
 //!
 //! No proxy stands before a server, so without a rule, all traffic stays as it is. While a rule is in force, its links pass the
 //! switch, which reads along. At a request that fits, the switch takes over the connection: it speaks TCP with each side, in
@@ -103,10 +103,7 @@ impl Interceptor {
             probe.held.push(bytes.to_vec());
             return true;
         }
-        let is_check = || scripts::owner(packet.from, Purpose::Check).is_some();
-        let is_wanted =
-            |request: &_| self.rules.has_page_for(request) || !is_check() && self.rules.wants(route, request);
-        let Some(found) = found.filter(|found| is_wanted(&found.request)) else { return false };
+        let Some(found) = found.filter(|found| self.rules.wants(ends, &found.request)) else { return false };
         let (probe, question) = Probe::begin(found, packet, bytes, self.now());
         self.probes.insert(ends, probe);
         self.output.push(question.encode());

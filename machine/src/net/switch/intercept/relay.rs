@@ -1,5 +1,5 @@
-//! A connection that the switch has taken over. It ends with the changed answer. If nothing was changed, the sequence numbers of
-//! both sides still agree, and the switch leaves the connection again.
+//! A connection that the switch has taken over. It stays so until its end, or until the sequence numbers of both sides agree
+//! again, because nothing was changed.
 
 use super::{Ends, rule::Claim, watch::Found};
 use simulator::tcp::{Connection, Header, Packet, Phase, Timeouts};
@@ -13,7 +13,7 @@ pub(super) struct Relay {
     /// The connection with the client, and that with the server.
     client: Connection,
     server: Connection,
-    exchange: Exchange,
+    exchange: Box<dyn Exchange>,
     claim: Claim,
     /// The bytes of the head that `client` has yet to deliver. The exchange has them already.
     head_bytes: usize,
@@ -22,9 +22,8 @@ pub(super) struct Relay {
 
 impl Relay {
     pub fn new(ends: Ends, headers: [Header; 2], found: Found, (plan, claim): (Plan, Claim), now: i64) -> Relay {
-        let head_bytes = found.request.bytes.len() - found.passed;
-        let mut exchange = Exchange::new(found.request, plan);
-        exchange.note_passed(found.passed);
+        let head_bytes = found.request.bytes().len() - found.passed;
+        let exchange = found.request.exchange(plan, found.passed);
         let [client, server] = headers.map(|header| Connection::take_over(header, now));
         Relay { ends, client, server, exchange, claim, head_bytes, last_advance: now }
     }
@@ -35,7 +34,7 @@ impl Relay {
     }
 
     pub fn due(&self, now: i64) -> i64 {
-        let look = if self.exchange.end.is_none() { self.last_advance + LOOK_AGAIN } else { i64::MAX };
+        let look = if self.exchange.output().end.is_none() { self.last_advance + LOOK_AGAIN } else { i64::MAX };
         let timers = [&self.client, &self.server].map(|connection| connection.due(Timeouts::default()));
         timers.into_iter().fold(look, i64::min).max(now)
     }
@@ -48,27 +47,31 @@ impl Relay {
     /// Moves all bytes for which there is room.
     pub fn advance(&mut self, now: i64) {
         self.last_advance = now;
-        let Relay { client, server, exchange, claim, head_bytes, .. } = self;
-        send(client, &mut exchange.to_client, now);
-        send(server, &mut exchange.to_server, now);
-        claim.follow(exchange, |exchange| {
+        let Relay { ends, client, server, exchange, claim, head_bytes, .. } = self;
+        send(client, &mut exchange.output_mut().to_client, now);
+        send(server, &mut exchange.output_mut().to_server, now);
+        claim.follow(&mut **exchange, |exchange| {
             // A side is read only when the other one has taken all earlier bytes, which limits the memory.
-            if let Some(bytes) = received(client, &exchange.to_server) {
+            if !exchange.output().is_full
+                && let Some(bytes) = received(client, &exchange.output().to_server)
+            {
                 let known = bytes.len().min(*head_bytes);
                 *head_bytes -= known;
                 exchange.add_from_client(&bytes[known..]);
             }
-            if let Some(bytes) = received(server, &exchange.to_client) {
+            if let Some(bytes) = received(server, &exchange.output().to_client) {
                 exchange.add_from_server(&bytes);
             }
-            if has_ended(server) || client.phase == Phase::Closed {
-                exchange.give_up();
+            if has_ended(server) || client.phase == Phase::Closed && !exchange.output().is_holding {
+                exchange.note_end();
             }
         });
+        claim.follow_next(*ends, &mut **exchange);
+        let (is_refusal, exchange) = (exchange.is_refusal(), exchange.output_mut());
         send(client, &mut exchange.to_client, now);
         send(server, &mut exchange.to_server, now);
         match exchange.end {
-            Some(End::Reset) => {
+            Some(End::Reset | End::Broken) => {
                 client.abort(None);
                 server.abort(None);
             }
@@ -79,15 +82,16 @@ impl Relay {
                     client.shut_write(now);
                 }
             }
-            Some(End::Unchanged) => {
+            Some(End::Unchanged | End::Replaced) => {
                 pass_end(server, client, &exchange.to_client, now);
                 pass_end(client, server, &exchange.to_server, now);
             }
             // The server has no part in a refusal, and the client will never send the rest of its request.
-            None if exchange.is_refusal() && has_ended(client) => {
+            None if is_refusal && has_ended(client) => {
                 client.abort(None);
                 server.abort(None);
             }
+            None if exchange.is_holding => {}
             None => pass_end(client, server, &exchange.to_server, now),
         }
     }
@@ -101,7 +105,7 @@ impl Relay {
 
     pub fn is_over(&self) -> bool {
         let Relay { client, server, exchange, .. } = self;
-        let is_unchanged = exchange.end == Some(End::Unchanged) && client.is_in_step_with(server);
+        let is_unchanged = exchange.output().end == Some(End::Unchanged) && client.is_in_step_with(server);
         is_unchanged || [client, server].iter().all(|connection| connection.phase == Phase::Closed)
     }
 }

@@ -34,6 +34,8 @@ pub enum Reach {
     /// Also the later ones with the same name and the same path.
     Retries,
     All,
+    /// Also each later request of the same client, whatever its kind.
+    Client,
 }
 
 /// All that a request has in common with its retries. Its query may have a new signature.
@@ -41,12 +43,12 @@ pub enum Reach {
 struct Identity {
     client: IpAddr,
     kind: RequestKind,
-    path: String,
+    subject: String,
 }
 
 impl Identity {
     fn of([client, _]: Route, request: &Request) -> Identity {
-        Identity { client, kind: RequestKind::of(request), path: request.path().to_owned() }
+        Identity { client, kind: RequestKind::of(request), subject: request.subject().to_owned() }
     }
 }
 
@@ -116,6 +118,10 @@ impl Active {
             (_, None) | (Reach::All, _) => true,
             (Reach::Retries, Some(first)) => first == identity,
             (Reach::One, Some(_)) => false,
+            (Reach::Client, Some(first)) => {
+                let is_same = (first.client, &first.subject) == (identity.client, &identity.subject);
+                return is_same && identity.kind.is_of_kafka() && self.progress.borrow().hits > 0;
+            }
         };
         is_open
             && self.rule.answer.fits(&identity.kind)
@@ -184,12 +190,15 @@ impl Rules {
         }
     }
 
-    /// Returns whether the request has the token of a short page. The switch answers it also for a check, as the server would refuse it.
-    pub(super) fn has_page_for(&self, request: &Request) -> bool {
-        lock(&self.0).pages.iter().any(|page| page.rest.is_asked_by(request))
-    }
-
-    pub(super) fn wants(&self, route: Route, request: &Request) -> bool {
+    pub(super) fn wants(&self, ends: Ends, request: &Request) -> bool {
+        // The switch answers the token of a short page also for a check, as the server would refuse it.
+        if lock(&self.0).pages.iter().any(|page| page.rest.is_asked_by(request)) {
+            return true;
+        }
+        let route = ends.map(|end| end.ip());
+        if !self.has_route(route) || scripts::owner(ends[0], Purpose::Check).is_some() {
+            return false;
+        }
         let (mut state, identity) = (lock(&self.0), Identity::of(route, request));
         state.add_to_sample(route, identity.kind.clone());
         let mut is_wanted = false;
@@ -208,7 +217,8 @@ impl Rules {
         let route = ends.map(|end| end.ip());
         let (state, identity) = (&mut *lock(&self.0), Identity::of(route, request));
         let mut hit = Hit { route, kind: identity.kind.clone(), driver: None, call: None, time_ns: monotonic_ns() };
-        let claim = |rule, hit, detour| Claim { rules: Arc::clone(self), rule, hit, detour: Arc::clone(detour) };
+        let claim =
+            |rule, hit, detour| Claim { rules: Arc::clone(self), rule, holder: None, hit, detour: Arc::clone(detour) };
         if let Some(page) = state.pages.iter().find(|page| page.rest.is_asked_by(request)) {
             return Some((Plan::RestOfPage(page.rest.clone()), claim(None, hit, &page.detour)));
         }
@@ -220,12 +230,13 @@ impl Rules {
         }
         let (_, id) = due.into_iter().min()?;
         let active = state.active.get_mut(&id).expect("it was just found");
+        let is_cut_off = active.rule.reach == Reach::Client && active.taken.is_some();
+        let answer = if is_cut_off { Answer::ResetBefore } else { active.rule.answer };
         active.taken.get_or_insert_with(|| identity.clone());
-        let answer = active.rule.answer;
         hit.driver = scripts::owner(ends[0], Purpose::Driver);
         hit.call = hit.driver.and_then(scripts::open_call);
-        let claim = claim(answer.reaches_server().then_some((id, identity.clone())), hit.clone(), &active.detour);
-        if answer.reaches_server() {
+        let claim = claim(answer.is_uncertain().then_some((id, identity.clone())), hit.clone(), &active.detour);
+        if answer.is_uncertain() {
             active.progress.send_modify(|progress| progress.waiting += 1);
         } else {
             state.note_hit(id, hit, &identity);
@@ -269,35 +280,56 @@ pub(super) struct Claim {
     rules: Arc<Rules>,
     /// The rule and the request, until it is known whether the rule has an effect.
     rule: Option<(u64, Identity)>,
+    /// The rule for whose end a message waits.
+    holder: Option<u64>,
     hit: Hit,
     detour: Arc<Detour>,
 }
 
 impl Claim {
     /// Lets an exchange go on, and reports its effect. No answer is changed after its rule was removed.
-    pub fn follow(&mut self, exchange: &mut Exchange, step: impl FnOnce(&mut Exchange)) {
-        let Some((id, identity)) = &self.rule else { return step(exchange) };
+    pub fn follow(&mut self, exchange: &mut dyn Exchange, step: impl FnOnce(&mut dyn Exchange)) {
         let mut state = lock(&self.rules.0);
-        let Some(active) = state.active.get_mut(id) else {
+        let rule = self.rule.as_ref().map(|(id, _)| *id).or(self.holder);
+        if rule.is_some_and(|id| !state.active.contains_key(&id)) {
             exchange.give_up();
-            self.rule = None;
-            return step(exchange);
-        };
+            (self.rule, self.holder) = (None, None);
+        }
         step(exchange);
-        match exchange.end {
-            None => return,
-            Some(End::Unchanged) => active.release(),
-            Some(End::Close | End::Reset) => {
+        let Some((id, identity)) = &self.rule else { return };
+        let (active, output) = (state.active.get_mut(id).expect("it was just found"), exchange.output_mut());
+        match output.end {
+            None if !output.is_holding => return,
+            Some(End::Unchanged | End::Broken) => active.release(),
+            None | Some(End::Close | End::Reset | End::Replaced) => {
                 active.progress.send_modify(|progress| {
                     progress.waiting -= 1;
-                    progress.statuses.extend(exchange.status);
+                    progress.statuses.extend(output.status);
                 });
                 let page = |rest| Page { route: self.hit.route, rest, detour: Arc::clone(&self.detour) };
-                state.pages.extend(exchange.rest_of_page.take().map(page));
+                state.pages.extend(output.rest_of_page.take().map(page));
                 state.note_hit(*id, self.hit.clone(), identity);
+                self.holder = output.is_holding.then_some(*id);
             }
         }
         self.rule = None;
+    }
+
+    /// Lets the rules see the further requests of a connection that goes on. This becomes the claim of each that they take.
+    pub fn follow_next(&mut self, ends: Ends, exchange: &mut dyn Exchange) {
+        while let Some(request) = exchange.next_request() {
+            let claimed = self.rules.wants(ends, &request).then(|| self.rules.claim(ends, &request)).flatten();
+            let plan = claimed.map(|(plan, claim)| {
+                *self = claim;
+                plan
+            });
+            exchange.go_on(plan);
+            // The request may have turned out to be malformed, and the next one may already wait.
+            self.follow(exchange, |_| ());
+        }
+        if let Some(reason) = exchange.output_mut().unreadable.take() {
+            self.rules.note_unreadable(self.hit.route, reason);
+        }
     }
 }
 

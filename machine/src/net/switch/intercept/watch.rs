@@ -29,8 +29,10 @@ impl Watch {
                 return Ok(Some((watch, None)));
             }
             Some(watch) if watch.expected == sequence => watch.requests,
-            _ if Requests::may_begin_with(data) => Requests::default(),
-            _ => return Unreadable::of_request(data).map_or(Ok(None), Err),
+            _ => match Requests::beginning_with(data) {
+                Some(requests) => requests,
+                None => return Unreadable::of_request(data).map_or(Ok(None), Err),
+            },
         };
         let (mut rest, mut found) = (data, None);
         while !rest.is_empty() {
@@ -38,7 +40,8 @@ impl Watch {
             if request.may_upgrade() {
                 return Ok(None);
             }
-            if let Some(passed) = request.bytes.len().checked_sub(data.len() - rest.len()) {
+            let passed = request.bytes().len().checked_sub(data.len() - rest.len());
+            if let Some(passed) = passed.filter(|passed| request.allows_fault_after(*passed)) {
                 found = Some(Found { request, passed });
             }
         }
@@ -70,7 +73,7 @@ impl Probe {
         let client = packet.header.expect("only a segment has a request");
         let header = Some(Header { flags: ACK, sequence: client.sequence.wrapping_sub(1), ..client });
         // If earlier segments have been lost, the server keeps this byte.
-        let data = vec![found.passed.checked_sub(1).map_or(0, |last| found.request.bytes[last])];
+        let data = vec![found.passed.checked_sub(1).map_or(0, |last| found.request.bytes()[last])];
         let probe = Probe { found, client, held: vec![bytes.to_vec()], due: now + PROBE_PATIENCE };
         (probe, Packet { from: packet.from, to: packet.to, header, data })
     }
@@ -104,7 +107,7 @@ mod tests {
         for (sequence, data) in segments {
             let found;
             (watch, found) = Watch::follow(watch, &segment(*sequence, 0, data)).expect("HTTP").unzip();
-            all.extend(found.flatten().map(|found| (found.request.path().to_owned(), found.passed)));
+            all.extend(found.flatten().map(|found| (found.request.subject().to_owned(), found.passed)));
         }
         all
     }
