@@ -1,6 +1,8 @@
 //! Replaces the words of a line that change from run to run: times, numbers, addresses, IDs, folders and threads.
 
 const MASK: &str = "#";
+/// The start of the words that follow the name of a file, as in `#/state.json (under cache)`.
+const FOLDER: &str = "(under ";
 const CHARACTERS_MAX: usize = 2000;
 pub(crate) const HASH_DIGITS_MIN: usize = 24;
 /// Words that are a part of a time if they stand beside a number.
@@ -130,12 +132,36 @@ fn without_folders(line: &str) -> String {
             ["", "tmp", _] | ["", "var", "tmp", _] => format!("0{end}"),
             [_] if is_temporary(name) => format!("0{end}"),
             [_, _, ..] if name.trim_start_matches('.').starts_with("tmp") => format!("0{end}"),
-            ["", root, _, ..] if has(ROOTS, root) || parts.len() > 4 => format!("0/{name}{end}"),
-            _ if parts.len() > 2 && parts.contains(&"nodes") => format!("0/{name}{end}"),
+            ["", root, _, ..] if has(ROOTS, root) || parts.len() > 4 => format!("0/{name}{}{end}", folder_of(&parts)),
+            _ if parts.len() > 2 && parts.contains(&"nodes") => format!("0/{name}{}{end}", folder_of(&parts)),
             _ => piece.to_owned(),
         }
     };
     line.split_inclusive(is_break).map(shortened).collect()
+}
+
+/// Returns words for the last folder of a path, if that is a word which the system has chosen. Only the folders of its data have
+/// the same names on each machine.
+fn folder_of(parts: &[&str]) -> String {
+    let [before @ .., folder, _] = parts else { return String::new() };
+    let is_of_data = before.contains(&"data") || matches!(before, ["", "srv", ..] | ["", "var", "lib", ..]);
+    let is_word = folder.bytes().all(|letter| letter.is_ascii_lowercase()) && !is_hexadecimal(folder);
+    if is_of_data && is_word && folder.len() > 2 && rare_pairs(folder) == 0 && !has(ROOTS, folder) {
+        format!(" {FOLDER}{folder})")
+    } else {
+        String::new()
+    }
+}
+
+/// Returns a masked line as it is without the folders of its paths, and with all statuses masked. Stored identities have that form.
+pub(crate) fn with_less_detail(line: &str) -> String {
+    let mut parts = line.split(FOLDER);
+    let mut plain = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        plain.truncate(plain.trim_end().len());
+        plain += part.split_once(')').map_or(part, |(_, rest)| rest);
+    }
+    masked(&plain.replace('#', "0"))
 }
 
 /// Returns whether a name is one that Python's `tempfile` or a similar library has drawn.

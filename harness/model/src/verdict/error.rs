@@ -76,9 +76,9 @@ pub(super) fn error_before_advice<'a>(output: &'a [String], status: &str) -> Opt
     (masked(first) != masked(last)).then_some((first, last))
 }
 
-/// Returns the name with which a tool begins each line, as in `tar: `.
+/// Returns the name with which a tool begins each line, as in `tar: ` and `tar (child): `.
 fn tool_of(line: &str) -> Option<&str> {
-    let (name, _) = line.split_once(": ")?;
+    let name = line.split_once(": ")?.0.split(" (").next()?;
     (name.chars().all(|letter| letter.is_ascii_lowercase()) && !crash::names_failure(name)).then_some(name)
 }
 

@@ -9,7 +9,7 @@ use crate::{
         Violation, assertions, judge::is_gate, objects::WrongAnswer, property::Property, raft_messages, raft_safety,
     },
     crash::{self, Report},
-    mask::{HASH_DIGITS_MIN, HttpError, masked, without_statuses},
+    mask::{HASH_DIGITS_MIN, HttpError, masked, with_less_detail, without_statuses},
     pattern::matches,
     store::{CASE_EXTENSION, RunDir, read_text},
     symptom::RECOVERY,
@@ -397,7 +397,7 @@ fn before_report(output: &[String]) -> Option<String> {
 fn says(stored: &str, text: &str) -> bool {
     matches(stored, text)
         || matches(stored, &without_statuses(text))
-        || matches(stored, &masked(&text.replace('#', "0")))
+        || matches(stored, &with_less_detail(text))
         || !stored.contains('*')
             && [1, HASH_DIGITS_MIN].iter().any(|digits| masked(&stored.replace('#', &"0".repeat(*digits))) == text)
 }

@@ -323,3 +323,14 @@ fn the_role_of_a_named_node_tells_failures_apart() {
     assert!(about("n1 has lost k7", "db").is_shown_by(&about("n2 has lost k9", "db")));
     assert!(!about("n1 failed", "db").names_its_bug());
 }
+
+#[test]
+fn a_folder_of_data_tells_failures_apart_and_one_of_the_machine_does_not() {
+    let damaged = |path: &str| command("1", &format!("{path}/data.json is damaged"));
+    for root in ["/run/whitewater/n1/data", "/home/ann/runs/7/nodes/n2/data", "/srv/app"] {
+        assert_apart(["cache", "users"].map(|name| damaged(&format!("{root}/{name}"))), "#/data.json is damaged");
+    }
+    assert_eq!(damaged("/run/whitewater/n1/data/cache"), damaged("runs/7/nodes/n2/data/cache"));
+    assert_eq!(damaged("/home/ann/shop"), damaged("/home/runner/checkout"));
+    assert_eq!(damaged("/srv/objects/xqzvk"), damaged("/srv/objects/efd"));
+}

@@ -18,6 +18,8 @@ use std::collections::BTreeSet;
 
 /// A failure that faults cause at more places than this does not depend on the place.
 const PLACES_MAX: usize = 3;
+/// A word of a message with more values than this is data.
+const VALUES_MAX: usize = 3;
 /// A rare failure beside a frequent one may be another bug. It is rare if the other one has more than so many times its trials.
 const RARITY_MAX: u64 = 3;
 
@@ -39,6 +41,18 @@ fn is_wrong_data(identity: &Identity) -> bool {
         Identity::Property { checker, .. } => checker == INTEGRITY && identity.case().is_none(),
         _ => false,
     }
+}
+
+/// Returns the position of the only word in which two messages of one command differ.
+fn only_other_word(one: &Identity, other: &Identity) -> Option<usize> {
+    let (Identity::Command { command, message }, Identity::Command { command: failed, message: said }) = (one, other)
+    else {
+        return None;
+    };
+    let [own, others] = [message, said].map(|text| Vec::from_iter(text.split(' ')));
+    let mut positions = (0..own.len()).filter(|at| others.get(*at) != Some(&own[*at]));
+    let is_alike = command == failed && own.len() == others.len() && own.len() > 2;
+    positions.next().filter(|_| is_alike && positions.next().is_none())
 }
 
 /// Returns whether a violation may come from the bug of another one in its trial. Lines, assertions and interleavings fail by
@@ -223,6 +237,16 @@ impl State {
         }
     }
 
+    /// Returns whether two messages differ only in a word that has many values under the same nemeses, as the name of a user has.
+    fn differ_in_data(&self, one: &Finding, other: &Finding) -> bool {
+        let identity = &one.first().identity;
+        let Some(word) = only_other_word(identity, &other.first().identity) else { return false };
+        let identities = self.findings.iter().filter(|finding| finding.nemeses() == one.nemeses());
+        let mut values = BTreeSet::from_iter(identities.flat_map(|it| &it.cases).map(|case| &case.observed.identity));
+        values.retain(|another| only_other_word(identity, another) == Some(word));
+        one.nemeses() == other.nemeses() && values.len() >= VALUES_MAX
+    }
+
     fn are_two_bugs(&self, one: &Finding, other: &Finding) -> bool {
         let [own, others] = [one, other].map(|finding| finding.proved_steps().map(places).unwrap_or_default());
         let has_two_places = !own.is_empty()
@@ -242,7 +266,7 @@ impl State {
             let pairs = || one.iter().flat_map(|first| other.iter().map(move |second| (*first, *second)));
             // The first part decides whether the finding counts, and with which exit code.
             one[0].exit() == other[0].exit()
-                && pairs().any(|(first, second)| first.is_related(second))
+                && pairs().any(|(first, second)| first.is_related(second) || self.differ_in_data(first, second))
                 && !pairs().any(|(first, second)| self.are_two_bugs(first, second))
         };
         let mut bugs = Vec::<Vec<&Finding>>::new();

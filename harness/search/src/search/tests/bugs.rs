@@ -6,7 +6,7 @@ use super::{
 };
 use crate::{
     nemesis::{StepPlace, StruckStep},
-    search::{Observed, State},
+    search::{Identity, Observed, State},
 };
 use std::collections::BTreeSet;
 
@@ -98,6 +98,20 @@ fn a_lost_write_explains_a_gap_that_another_checker_sees_under_the_same_nemesis(
     assert_eq!(bugs(&[("partition", "", &[GAP]), ("power", "", &[LOST])]), 2);
     assert_eq!(bugs(&[("kill", "index", &[GAP]), ("kill", "log", &[LOST])]), 2);
     assert_eq!(bugs(&[("power", "", &[GAP]), ("power", "", &[INVENTED])]), 2);
+}
+
+#[test]
+fn a_word_of_a_message_with_many_values_is_data() {
+    let lost = |names: &[&str]| {
+        let mut state = State::new("store".to_owned(), 1);
+        for (time, name) in (1..).zip(names) {
+            let identity = Identity::of_command("check", "1", &[format!("the profile of {name} is lost")]);
+            state.note(Observed { identity, ..under("power", LOST) }, (&[], &BTreeSet::new()), None, f64::from(time));
+        }
+        state.same_bugs()
+    };
+    assert_eq!(lost(&["alice", "bob", "judy"]).len(), 0);
+    assert_eq!(lost(&["alice", "bob", "judy", "trent", "the other user"]), [[1, 2, 3, 4]]);
 }
 
 /// Returns a search that has lost an element under `kill` and under `pause`, in runs with two texts.
