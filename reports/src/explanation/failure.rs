@@ -26,7 +26,7 @@ use whitewater_model::{
     checker::{Results, Violation},
     verdict::{Accusation, Evidence, PROCESSES},
 };
-use whitewater_search::shrink::NeededFaults;
+use whitewater_search::shrink::{NeededFaults, in_named_calls};
 
 /// All that an explanation has beside the violation itself.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -86,7 +86,9 @@ pub fn explain(
     let origin = accusation.and_then(|accusation| accusation.origin.node.as_deref());
     let account = Account::of(records, checker, violation, origin);
 
-    let traced = traced_faults(records, violation, origin, &replayed);
+    let mut traced = traced_faults(records, violation, origin, &replayed);
+    let headline = accusation.map(Accusation::headline).unwrap_or_default();
+    traced.extend(in_named_calls(records.faults, &headline).into_iter().map(|(fault, _)| fault.id));
     let mut relevance = Relevance::of(records, &account, outage, &traced, replayed.faults.as_ref());
     if let Some(fault) = crash::fault_of_suspect(run, records, &replayed, violation) {
         relevance.add_proved(fault);

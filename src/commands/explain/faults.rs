@@ -26,7 +26,7 @@ impl<'a> FewerFaults<'a> {
             original,
             subject: known.subject.clone(),
             evidence: Evidence::read(&original.run, &original.results),
-            search: FaultSearch::new(&original.faults, known),
+            search: FaultSearch::new(&original.faults, &original.results.faults, known),
             has_begun: false,
         }
     }
@@ -57,13 +57,9 @@ impl<'a> FewerFaults<'a> {
                 Recurrence::Similar => ("a similar violation is there", "it fails in a similar way"),
                 Recurrence::Gone => ("the violation is gone", "it is gone"),
             };
-            let mut change = trial.change.clone();
+            let change = trial.change.clone();
             self.original.tell(&format!("a replay {change}: {result}"));
             if self.search.end(trial, recurrence) {
-                let needed = self.search.needed();
-                if recurrence == Recurrence::Same && needed.nodes.is_empty() {
-                    change = format!("with {} of the {} faults", needed.enough.len(), self.original.faults.len());
-                }
                 eprintln!("  {answer} {change}");
             }
         }

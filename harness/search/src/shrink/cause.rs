@@ -43,11 +43,11 @@ pub fn in_named_calls<'a>(faults: &'a [Fault], message: &str) -> Vec<(&'a Fault,
     faults.iter().filter_map(call).filter(|(_, name)| has_name(message, name)).collect()
 }
 
-/// `order-1` is not named in `order-12`, or in `order-1/a`.
+/// `order-1` is not named in `order-12`, `order-1/a` or `order-1.gz`.
 fn has_name(message: &str, name: &str) -> bool {
     let is_gap = |letter: Option<char>| letter.is_none_or(|it| !it.is_alphanumeric() && !"-_/".contains(it));
-    let stands_alone =
-        |at: usize| is_gap(message[..at].chars().next_back()) && is_gap(message[at + name.len()..].chars().next());
+    let ends_name = |rest: &str| is_gap(rest.strip_prefix('.').unwrap_or(rest).chars().next());
+    let stands_alone = |at: usize| is_gap(message[..at].chars().next_back()) && ends_name(&message[at + name.len()..]);
     message.match_indices(name).any(|(at, _)| stands_alone(at))
 }
 
@@ -58,6 +58,7 @@ mod tests {
     #[test]
     fn a_call_is_named_only_as_a_whole() {
         assert!(has_name("`order-12` and order-1: lost", "order-1"));
-        assert!(!has_name("order-12, order-1/a and reorder-1 are lost", "order-1"));
+        assert!(!has_name("order-12, order-1/a, order-1.gz and reorder-1 are lost", "order-1"));
+        assert!(has_name("it has lost order-1.", "order-1"));
     }
 }

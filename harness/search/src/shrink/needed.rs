@@ -2,14 +2,15 @@
 //!
 //! Leaving out a fault changes all later timing. So a replay with the violation shows that the fault is not needed, but one
 //! without it does not show the opposite.
+//!
+//! Without an early fault, a later one may cause the same failure, although it has done no harm in the run. So the later faults
+//! go first: a bisection finds the shortest beginning of the schedule that fails, which keeps its last fault. The next bisection
+//! is among the faults before that one. Each replay is then the same as the run until the first fault that it lacks.
 
-use super::{
-    cut::{Cut, FEW_FAULTS},
-    reducer::Reducer,
-};
+use super::cut::{FEW_FAULTS, retained};
 use crate::{history::Fault, nemesis::PlannedFault, verdict::Accusation};
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The content of `faults.json`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -52,9 +53,13 @@ impl NeededFaults {
 /// Chooses the schedules to replay. Several of them may run at a time.
 pub struct FaultSearch {
     whole: Vec<PlannedFault>,
-    reducer: Reducer,
-    /// The parts that are tried before those of the reducer.
-    preferred: VecDeque<Cut>,
+    /// The IDs of the faults that are enough: those that may yet go, in the order of their starts, and the later ones that stay.
+    open: Vec<u64>,
+    kept: BTreeSet<u64>,
+    /// The parts that have been tried.
+    tried: BTreeSet<BTreeSet<u64>>,
+    /// A part that is tried before the bisection goes on.
+    preferred: Option<BTreeSet<u64>>,
     /// The faults that have been tried on one of their nodes.
     tried_nodes: BTreeSet<(u64, String)>,
     needed: NeededFaults,
@@ -62,15 +67,15 @@ pub struct FaultSearch {
 
 /// A schedule to replay.
 pub struct FaultTrial {
-    /// Words such as `without faults 1 to 3 of 6`.
+    /// Words such as `with 3 of the 6 faults`.
     pub change: String,
     pub faults: Vec<PlannedFault>,
     question: Question,
 }
 
 enum Question {
-    /// Whether the faults at these positions are enough.
-    Part(Vec<usize>),
+    /// Whether the faults with these IDs are enough.
+    Part(BTreeSet<u64>),
     /// Whether a fault is enough on one node. `position` is its place in the trial.
     Node { fault: u64, position: usize, node: String },
 }
@@ -88,16 +93,17 @@ impl FaultTrial {
 }
 
 impl FaultSearch {
-    /// Goes on from what is known. The first question is whether the violation needs any fault.
-    pub fn new(faults: &[PlannedFault], known: NeededFaults) -> FaultSearch {
-        let mut preferred = VecDeque::new();
-        if known.without_faults.is_none() {
-            preferred.push_back(Cut { change: "without faults".to_owned(), kept: Vec::new() });
-        }
+    /// Goes on from what is known. `record` has the faults as they were in the run. The first question is whether the violation
+    /// needs any fault.
+    pub fn new(faults: &[PlannedFault], record: &[Fault], known: NeededFaults) -> FaultSearch {
+        let mut open = Vec::from_iter(faults.iter().map(|fault| fault.id).filter(|id| known.enough.contains(id)));
+        open.sort_by_key(|id| record.iter().find(|fault| fault.id == *id).and_then(|fault| fault.started));
         FaultSearch {
             whole: faults.to_vec(),
-            reducer: Reducer::new(faults.to_vec(), positions(faults, &known.enough)),
-            preferred,
+            open,
+            kept: BTreeSet::new(),
+            tried: BTreeSet::from_iter(known.without_faults.map(|_| BTreeSet::new())),
+            preferred: None,
             tried_nodes: BTreeSet::new(),
             needed: NeededFaults { is_cut_short: true, ..known },
         }
@@ -105,16 +111,13 @@ impl FaultSearch {
 
     /// Tries these faults alone before any other part, because the record shows that they have hit what failed.
     pub fn prefer(&mut self, faults: &BTreeSet<u64>) {
-        let kept = positions(&self.whole, faults);
-        if !kept.is_empty() {
-            self.preferred.push_back(Cut { change: "with only the faults that hit what failed".to_owned(), kept });
-        }
+        self.preferred = Some(faults & &self.needed.enough);
     }
 
     /// Returns at most `count` trials, or none if all questions are answered. The earlier trials must have ended.
     pub fn next(&mut self, count: usize) -> Vec<FaultTrial> {
         assert!(count > 0);
-        let mut trials = Vec::from_iter(std::iter::from_fn(|| self.next_part()).take(count));
+        let mut trials = Vec::from_iter(self.next_parts(count).into_iter().map(|part| self.trial_of(part)));
         if trials.is_empty() {
             trials = self.next_nodes(count);
         }
@@ -130,11 +133,12 @@ impl FaultSearch {
                 self.needed.without_faults = Some(recurrence);
                 true
             }
-            Question::Part(kept) => {
-                let ids = kept.iter().map(|position| self.whole[*position].id).collect();
-                let is_smallest = self.reducer.end(kept, has_shown);
+            Question::Part(part) => {
+                let is_smallest = has_shown && self.is_smaller(&part);
                 if is_smallest {
-                    self.needed.enough = ids;
+                    self.open.retain(|id| part.contains(id));
+                    self.kept.retain(|id| part.contains(id));
+                    self.needed.enough = part;
                     self.needed.nodes.clear();
                 }
                 is_smallest
@@ -153,35 +157,65 @@ impl FaultSearch {
         &self.needed
     }
 
-    fn next_part(&mut self) -> Option<FaultTrial> {
-        loop {
-            let Cut { change, kept } = match self.preferred.pop_front() {
-                Some(cut) if !self.reducer.is_smaller_part(&cut.kept) || self.reducer.has_begun(&cut.kept) => continue,
-                Some(cut) => cut,
-                None => self.reducer.next()?,
-            };
-            self.reducer.begin(&kept);
-            if kept.is_empty() && self.needed.without_faults.is_some() {
-                continue;
+    fn is_smaller(&self, part: &BTreeSet<u64>) -> bool {
+        part.len() < self.needed.enough.len() && part.is_subset(&self.needed.enough)
+    }
+
+    /// Returns the faults that stay, with so many of the first open ones.
+    fn beginning(&self, length: usize) -> BTreeSet<u64> {
+        self.open[..length].iter().chain(&self.kept).copied().collect()
+    }
+
+    fn next_parts(&mut self, count: usize) -> Vec<BTreeSet<u64>> {
+        let mut parts = Vec::new();
+        while parts.is_empty() && !self.open.is_empty() {
+            // Few faults are the usual case, so each bisection begins without any open one.
+            let passed = (1..self.open.len()).rfind(|length| self.tried.contains(&self.beginning(*length)));
+            let mut wanted = Vec::from_iter(passed.is_none().then(|| self.beginning(0)));
+            wanted.extend(self.preferred.clone());
+            wanted.retain(|part| self.is_smaller(part) && !self.tried.contains(part));
+            let (least, cuts) = (passed.unwrap_or(0), count.saturating_sub(wanted.len()));
+            let lengths = (1..=cuts).map(|cut| least + ((self.open.len() - least) * cut).div_ceil(cuts + 1));
+            wanted.extend(lengths.map(|length| self.beginning(length.min(self.open.len() - 1))));
+            for part in wanted {
+                if parts.len() < count && self.tried.insert(part.clone()) {
+                    parts.push(part);
+                }
             }
-            return Some(FaultTrial { change, faults: self.reducer.faults(&kept), question: Question::Part(kept) });
+            if parts.is_empty() {
+                self.kept.extend(self.open.pop());
+            }
         }
+        parts
+    }
+
+    fn faults(&self, ids: &BTreeSet<u64>) -> Vec<PlannedFault> {
+        retained(&self.whole, |position| ids.contains(&self.whole[position].id))
+    }
+
+    fn trial_of(&self, part: BTreeSet<u64>) -> FaultTrial {
+        let change = match part.len() {
+            0 => "without faults".to_owned(),
+            _ if self.preferred.as_ref() == Some(&part) => "with only the faults that hit what failed".to_owned(),
+            count => format!("with {count} of the {} faults", self.whole.len()),
+        };
+        FaultTrial { change, faults: self.faults(&part), question: Question::Part(part) }
     }
 
     /// Each trial changes one fault, so the answers for two faults would not add up. The first answer is the only one.
     fn next_nodes(&mut self, count: usize) -> Vec<FaultTrial> {
-        let kept = positions(&self.whole, &self.needed.enough);
+        let kept = Vec::from_iter(self.whole.iter().filter(|fault| self.needed.enough.contains(&fault.id)));
         let mut trials = Vec::new();
         if kept.len() > FEW_FAULTS || !self.needed.nodes.is_empty() {
             return trials;
         }
-        for (position, fault) in kept.iter().map(|position| &self.whole[*position]).enumerate() {
+        for (position, fault) in kept.into_iter().enumerate() {
             if fault.nodes.len() < 2 || !fault.links.is_empty() {
                 continue;
             }
             for node in &fault.nodes {
                 if trials.len() < count && self.tried_nodes.insert((fault.id, node.clone())) {
-                    let mut faults = self.reducer.faults(&kept);
+                    let mut faults = self.faults(&self.needed.enough);
                     faults[position].nodes = vec![node.clone()];
                     let change = format!("with {} only on {node}", fault.kind.family().name);
                     let question = Question::Node { fault: fault.id, position, node: node.clone() };
@@ -191,10 +225,6 @@ impl FaultSearch {
         }
         trials
     }
-}
-
-fn positions(faults: &[PlannedFault], ids: &BTreeSet<u64>) -> Vec<usize> {
-    (0..faults.len()).filter(|position| ids.contains(&faults[*position].id)).collect()
 }
 
 #[cfg(test)]
@@ -220,7 +250,7 @@ mod tests {
 
     fn search() -> FaultSearch {
         let subject = Accusation::not_recovered(String::new());
-        FaultSearch::new(&kills(), NeededFaults::before_replays(&subject, (0..8).collect()))
+        FaultSearch::new(&kills(), &[], NeededFaults::before_replays(&subject, (0..8).collect()))
     }
 
     /// Runs the trials of a violation that needs the kill `cause` on n2. Returns their number.
@@ -251,6 +281,21 @@ mod tests {
                 assert_eq!(needed.nodes, [(cause, "n2".to_owned())].into());
                 assert_eq!((needed.without_faults, needed.is_cut_short), (Some(Recurrence::Gone), false));
             }
+        }
+    }
+
+    #[test]
+    fn the_earliest_faults_stay_if_later_ones_would_do_the_same() {
+        for width in 1..5 {
+            let mut search = search();
+            while search.needed().is_cut_short {
+                for trial in search.next(width) {
+                    let has = |ids: &[u64]| trial.faults.iter().any(|fault| ids.contains(&fault.random));
+                    let recurrence = if has(&[1, 2, 3]) && has(&[5, 7]) { Recurrence::Same } else { Recurrence::Gone };
+                    search.end(trial, recurrence);
+                }
+            }
+            assert_eq!(search.needed().enough, [1, 5].into());
         }
     }
 

@@ -224,7 +224,7 @@ fn is_cut(scene: &Scene, sent: &Transfer) -> bool {
 fn unread(scene: &Scene, sent: &Transfer) -> Delivery {
     let time = sent.seen.time;
     let life = scene.records.life(scene.receiver(sent).map_or("", |party| scene.parties.name(party)));
-    Delivery::Unread(match life.down.iter().find(|(down, up)| *up > time && *down <= scene.until) {
+    Delivery::Unread(match life.down.iter().find(|(down, up)| *up > time && *down <= time + PROMPT) {
         _ if is_cut(scene, sent) => Obstacle::Cut,
         _ if life.is_paused(time) => Obstacle::Paused,
         Some((down, _)) => Obstacle::Down { since: *down },

@@ -28,6 +28,8 @@ const WITNESS_MAX: usize = 4;
 const REACTIONS_MAX: usize = 2;
 /// A shorter fault, in ns, is told as one moment.
 const MOMENT: u64 = 10_000_000;
+/// A start that is earlier than this before a crash, in ns, is no step unless another step precedes it.
+const JUST_BEFORE: u64 = 1_000_000_000;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Rank {
@@ -128,18 +130,22 @@ impl<'a> Draft<'a> {
     }
 
     /// Adds the operations on the files whose loss matters, or the call at which a fault has struck.
-    pub fn add_files(&mut self, crash: &Crash) {
+    pub fn add_files(&mut self, crash: &Crash, witness: &Witness) {
         if crash.tie == Tie::Node {
             return;
         }
+        let incident = &crash.incidents[crash.focus];
+        // A call before the last request of a witness has served another request.
+        let operations = if let Witness::Operations { operations, .. } = witness { &operations[..] } else { &[] };
+        let since = operations.iter().map(|it| it.start).filter(|start| *start <= incident.time).max();
         for step in &crash.steps {
             match (step.kind, step.rank) {
                 (StepKind::Acknowledgement, _) => self.add(Rank::Essential, step.told(&crash.node)),
+                _ if crash.tie == Tie::Call && step.mark.is_none() && Some(step.time) < since => {}
                 (_, Some(rank)) if crash.tie != Tie::Loss => self.add(rank, step.told(&crash.node)),
                 _ => {}
             }
         }
-        let incident = &crash.incidents[crash.focus];
         if incident.is_restart {
             self.add(Rank::Essential, Fact::Down { who: self.who(&crash.node, incident.time) }.at(incident.time));
         }
@@ -250,9 +256,10 @@ impl<'a> Draft<'a> {
         }
     }
 
-    /// Adds the last start of a node that has crashed, and its last line unless that is the failure's own message.
+    /// Adds the recent start of a node that has crashed, and its last line unless that is the failure's own message.
     pub fn add_crash(&mut self, node: &str, has_message: bool) {
-        if let Some(start) = self.records.life(node).restarts((0, self.end)).pop() {
+        let first = self.steps.iter().map(|(_, step)| step.time).fold(self.end.saturating_sub(JUST_BEFORE), u64::min);
+        if let Some(start) = self.records.life(node).restarts((first, self.end)).pop() {
             self.add(Rank::Essential, Fact::Started { who: Who::named(node) }.at(start));
         }
         if !has_message {

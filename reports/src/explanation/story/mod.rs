@@ -50,7 +50,7 @@ impl Story {
         if let Some(crash) = crash
             && (crash.tie == Tie::Suspect || !timeline.is_some_and(Paths::shows_faults))
         {
-            draft.add_files(crash);
+            draft.add_files(crash, &violation.witness);
         }
         draft.add_witness(&violation.witness);
         draft.add_faults(&relevance.told, explained.crashed_node());

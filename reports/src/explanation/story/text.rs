@@ -26,7 +26,7 @@ fn list(heading: &str, steps: &[PathStep], notes: &[String], style: Style) -> Ve
             Style::Detailed => {
                 (format!("{:>12}", at_exactly(step.time)), Vec::from_iter(step.excerpt.iter().chain(&step.source)))
             }
-            Style::Numbered => (format!("{number:>2}.{:>9}", at(step.time)), Vec::from_iter(step.detail())),
+            Style::Numbered => (format!("{number:>2}. {:>8}", at(step.time)), Vec::from_iter(step.detail())),
         };
         lines.extend(row(&label, &step.text, 4));
         if shown.insert(details.clone()) {
