@@ -139,7 +139,7 @@ fn a_fault_is_not_hidden_because_a_later_one_could_have_done_its_harm() {
     let system = system.faults(&[&power("500ms"), &power("1s500ms")]);
     system.simulate("--schedule faults.toml --time-limit 2s", 1);
     let said = system.run("explain --budget 20m", 0);
-    assert_has(&said, &["a replay with episode 2 alone: the violation is there", "faults power whole n1, from 0.50"]);
+    assert_has(&said, &["it still fails with 1 of the 2 faults", "faults power whole n1, from 0.50"]);
 }
 
 #[test]
