@@ -1,5 +1,5 @@
 //! An exactly-once copy: a transaction sends its results, and commits the offsets of the records that its process has polled since
-//! its last transaction. So each record below the committed offset belongs to one transaction that has committed.
+//! its last commit. So each record below the committed offset belongs to one transaction that has committed.
 
 use super::{
     findings::{Findings, Shown},
@@ -17,6 +17,8 @@ struct Pending<'a> {
     record: &'a Polled<'a>,
     /// A process may drop its records at a rebalance or a seek.
     is_kept: bool,
+    /// Whether its transaction was aborted. The process may then send its results again, or go back and poll it again.
+    is_aborted: bool,
 }
 
 /// A transaction, and the offset that it commits.
@@ -45,7 +47,12 @@ pub fn check<'a>(log: &Log<'a>, findings: &mut Findings<'a>) {
         match *step {
             Step::Poll { ref records, .. } => {
                 let is_kept = history.fates[*at] != Outcome::Fail;
-                pending.extend(records.iter().map(|record| Pending { poll: *at, record, is_kept }));
+                pending.extend(records.iter().map(|record| Pending { poll: *at, record, is_kept, is_aborted: false }));
+            }
+            Step::Commit { .. } if history.is_transaction(*at) && history.fates[*at] == Outcome::Fail => {
+                for record in pending.iter_mut().rev().take_while(|record| !record.is_aborted) {
+                    (record.is_kept, record.is_aborted) = (false, true);
+                }
             }
             Step::Commit { offset, .. } if history.is_transaction(*at) => {
                 for record in pending.extract_if(.., |pending| pending.record.offset < offset) {
@@ -58,6 +65,7 @@ pub fn check<'a>(log: &Log<'a>, findings: &mut Findings<'a>) {
             Step::Commit { offset, .. } => start = start.max(offset),
             Step::Committed { .. } => {}
             Step::Assigned { .. } | Step::Revoked | Step::Left | Step::Rewound | Step::Moved => {
+                pending.retain(|record| !record.is_aborted);
                 pending.iter_mut().rev().take_while(|it| it.is_kept).for_each(|it| it.is_kept = false);
             }
         }
@@ -68,9 +76,7 @@ pub fn check<'a>(log: &Log<'a>, findings: &mut Findings<'a>) {
 impl<'a> Copying<'a> {
     fn consume(&mut self, log: &Log<'a>, pending: Pending<'a>, commit: Commit, findings: &mut Findings<'a>) {
         let (fate, offset) = (log.history.fates[commit.0], pending.record.offset);
-        if fate != Outcome::Fail {
-            self.covered.insert(offset);
-        }
+        self.covered.insert(offset);
         if fate != Outcome::Ok || !pending.is_kept {
             return;
         }
@@ -107,9 +113,6 @@ impl<'a> Copying<'a> {
 /// Returns a commit. If its client has not learnt its outcome, also returns the read that proves it.
 fn shown(log: &Log<'_>, (at, offset): Commit) -> Vec<Shown> {
     let mut steps = vec![(at, format!("commit offset {offset} of {} in a transaction", log.partition.name))];
-    if let (Outcome::Info, Some((key, send))) = (log.history.operations[at].outcome, log.history.shown_sends[at]) {
-        let partition = &log.history.partitions[key];
-        steps.extend([partition.shown_send(&partition.sends[send]), partition.shown_reader(send)]);
-    }
+    steps.extend(log.history.shown_fate(at));
     steps
 }

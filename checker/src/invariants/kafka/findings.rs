@@ -68,6 +68,19 @@ fn witness(operation: &Operation, steps: &[String]) -> WitnessOperation {
     WitnessOperation::of(operation, steps.join(", ") + outcome)
 }
 
+impl History<'_> {
+    /// Returns the read that proves the commit of a transaction, if its client has not learnt of that.
+    pub fn shown_fate(&self, at: At) -> Vec<Shown> {
+        match (self.operations[at].outcome, self.shown_sends[at]) {
+            (Outcome::Info, Some((key, send))) => {
+                let partition = &self.partitions[key];
+                vec![partition.shown_send(&partition.sends[send]), partition.shown_reader(send)]
+            }
+            _ => Vec::new(),
+        }
+    }
+}
+
 impl Partition<'_> {
     pub fn shown_send(&self, send: &Sent<'_>) -> Shown {
         let mut text = format!("send {} to {}", quoted(send.value), self.name);

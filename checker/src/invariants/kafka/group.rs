@@ -30,10 +30,19 @@ struct Commit {
     at: At,
     offset: i64,
     is_acknowledged: bool,
+    /// A library retries a commit without telling, and the first request may arrive after later commits.
+    may_arrive_again: bool,
     /// Set if an owner has made it to give the partition back.
     handover: Option<Tenure>,
     /// The highest offset of this commit and the earlier ones.
     highest: i64,
+}
+
+impl Commit {
+    fn new(at: At, offset: i64, outcome: Outcome) -> Commit {
+        let is_acknowledged = outcome == Outcome::Ok;
+        Commit { at, offset, is_acknowledged, may_arrive_again: false, handover: None, highest: offset }
+    }
 }
 
 /// A read of the committed offset, or the first record of a consumer that has begun there.
@@ -76,11 +85,11 @@ impl Group {
     fn of(log: &Log<'_>) -> Group {
         let Log { history, partition, .. } = *log;
         let process = |at: At| history.operations[at].process;
-        let is_in_transaction =
-            |(at, step): &&(At, Step<'_>)| matches!(step, Step::Commit { .. }) && history.is_transaction(*at);
-        // These commit only in their transactions.
-        let copiers =
-            FxHashSet::from_iter(partition.steps.iter().filter(is_in_transaction).map(|(at, _)| process(*at)));
+        let is_copier = |at: At| history.copiers.contains(&process(at));
+        // The members of one group commit in the same way.
+        let is_copied = partition.steps.iter().any(|(at, _)| is_copier(*at));
+        // The consumers that have polled, and so commit only what they have got.
+        let mut readers = FxHashSet::default();
         let mut group = Group::default();
         let mut owners = FxHashMap::<ProcessId, Tenure>::default();
         // The consumers whose next record shows the committed offset.
@@ -103,9 +112,11 @@ impl Group {
                         });
                         starts.remove(&process);
                     }
-                    if let (Some(record), false) = (records.last(), copiers.contains(&process)) {
+                    if let (Some(record), false) = (records.last(), is_copier(at)) {
                         reach = record.offset.saturating_add(1);
-                        owners.entry(process).and_modify(|it| it.position = (fate == Outcome::Ok).then_some(reach));
+                        readers.insert(process);
+                        let position = (fate == Outcome::Ok && !is_copied).then_some(reach);
+                        owners.entry(process).and_modify(|tenure| tenure.position = position);
                     }
                 }
                 Step::Assigned { generation } => {
@@ -118,7 +129,7 @@ impl Group {
                     starts.remove(&process);
                     let tenure = owners.remove(&process);
                     if let (Step::Revoked, Some(offset)) = (step, tenure.and_then(|tenure| tenure.position)) {
-                        group.add_commit(at, offset, Outcome::Ok, tenure);
+                        group.add_commit(Commit { handover: tenure, ..Commit::new(at, offset, Outcome::Ok) });
                     }
                     group.tenures.extend(tenure);
                 }
@@ -128,13 +139,16 @@ impl Group {
                         starts.insert(process, (at, None));
                     } else {
                         starts.remove(&process);
+                        readers.remove(&process);
                     }
                 }
                 Step::Commit { offset, own_outcome } => {
-                    let outcome = own_outcome.filter(|_| fate != Outcome::Fail).unwrap_or(fate);
+                    let outcome =
+                        own_outcome.filter(|own| fate != Outcome::Fail && *own != Outcome::Ok).unwrap_or(fate);
                     if outcome != Outcome::Fail {
-                        reach = offset;
-                        group.add_commit(at, offset, outcome, None);
+                        reach = if readers.contains(&process) { reach } else { offset };
+                        let may_arrive_again = own_outcome.is_none() && !history.is_transaction(at);
+                        group.add_commit(Commit { may_arrive_again, ..Commit::new(at, offset, outcome) });
                     }
                 }
                 Step::Committed { offset } => {
@@ -156,9 +170,9 @@ impl Group {
         group
     }
 
-    fn add_commit(&mut self, at: At, offset: i64, outcome: Outcome, handover: Option<Tenure>) {
-        let highest = self.commits.last().map_or(offset, |last| last.highest.max(offset));
-        self.commits.push(Commit { at, offset, is_acknowledged: outcome == Outcome::Ok, handover, highest });
+    fn add_commit(&mut self, commit: Commit) {
+        let highest = self.commits.last().map_or(commit.offset, |last| last.highest.max(commit.offset));
+        self.commits.push(Commit { highest, ..commit });
     }
 
     /// An owner that was expelled does not know so at once, but it then has an older generation than the next one.
@@ -192,7 +206,8 @@ impl Group {
             let generations = commit.handover.and_then(|tenure| tenure.generation).zip(sighting.generation);
             let is_handover =
                 generations.is_some_and(|(old, new)| old < new) && !history.is_before(sighting.first, commit.at);
-            is_handover || history.is_before(commit.at, sighting.first)
+            let is_audited = history.audit_of(commit.at).is_some_and(|audit| history.is_before(audit, sighting.first));
+            is_handover || is_audited || history.is_before(commit.at, sighting.first)
         };
         let mut recent = begun.iter().rev().take_while(|commit| commit.highest > sighting.offset);
         let Some(higher) = recent.find(|it| it.is_acknowledged && it.offset > sighting.offset && is_earlier(it)) else {
@@ -201,6 +216,10 @@ impl Group {
         let may_be_later = |commit: &Commit| !commit.is_acknowledged || !history.is_before(commit.at, higher.at);
         if begun.iter().any(|commit| commit.offset <= sighting.offset && may_be_later(commit)) {
             return;
+        }
+        let is_seen = |it: &Commit| it.offset <= sighting.offset && log.between(it.offset, sighting.offset).is_empty();
+        if begun.iter().any(|commit| commit.may_arrive_again && is_seen(commit)) {
+            return findings.allow("returns_to_an_earlier_commit");
         }
         let property = if sighting.is_poll { Property::RepeatedMessage } else { Property::CommittedOffset };
         findings.accuse(partition, property, || {
@@ -213,6 +232,7 @@ impl Group {
             };
             let (seen, mut steps) = sighting.shown(log);
             steps.push((higher.at, step));
+            steps.extend(history.shown_fate(higher.at));
             (format!("{seen}, although process {process} had {deed}"), steps)
         });
     }

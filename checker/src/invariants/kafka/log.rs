@@ -2,7 +2,7 @@
 
 use super::{
     findings::{Findings, Shown},
-    partition::{At, History, Partition, Polled, Sent},
+    partition::{At, History, Partition, Polled, Sent, ValueKey},
     read::quoted,
 };
 use crate::{history::Outcome, property::Property};
@@ -78,7 +78,8 @@ impl<'a> Log<'a> {
     }
 
     fn accuse_foreign(&self, at: At, record: &Polled<'a>, findings: &mut Findings<'a>) {
-        let sent_to = |other: &'a Partition<'a>| Some((other, &other.sends[*other.by_value.get(record.value)?]));
+        let sent_to =
+            |other: &'a Partition<'a>| Some((other, &other.sends[*other.by_value.get(&ValueKey::of(record.value))?]));
         let mut elsewhere = self.history.partitions.iter().filter_map(sent_to);
         let (value, read) = (|| quoted(record.value), || self.partition.shown_read(at, record));
         // A value that many partitions have says nothing about its source.
@@ -105,7 +106,9 @@ impl<'a> Log<'a> {
             }
         }
         all.sort_by_key(|entry| entry.record.offset);
-        all.dedup_by(|next, kept| (next.record.offset, next.record.value) == (kept.record.offset, kept.record.value));
+        all.dedup_by(|Entry { record: next, .. }, Entry { record: kept, .. }| {
+            (next.offset, next.send) == (kept.offset, kept.send) && (next.send.is_some() || next.value == kept.value)
+        });
         for [one, other] in all.array_windows().filter(|[one, other]| one.record.offset == other.record.offset) {
             findings.accuse(self.partition, Property::InconsistentOffset, || {
                 let [first, second] = [one, other].map(|entry| quoted(entry.record.value));

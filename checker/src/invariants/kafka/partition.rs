@@ -1,8 +1,8 @@
 //! A history, as the steps that concern each partition.
 
 use super::Kafka;
-use crate::history::{EventIndex, Operation, Outcome};
-use rustc_hash::FxHashMap;
+use crate::history::{EventIndex, Operation, Outcome, ProcessId};
+use rustc_hash::{FxHashMap, FxHashSet};
 use serde_json::Value;
 
 /// The function of an operation whose steps take effect together. Those of a `send` may or may not.
@@ -16,6 +16,8 @@ pub struct History<'a> {
     /// For each operation, one of its records that was read: the position of the partition, and of the send in it.
     pub shown_sends: Vec<Option<(usize, usize)>>,
     pub partitions: Vec<Partition<'a>>,
+    /// The processes that commit offsets in transactions.
+    pub copiers: FxHashSet<ProcessId>,
     /// The operations in which a consumer may have got records that the history lacks.
     pub unanswered_polls: Vec<&'a Operation>,
     /// Whether some operation names the partitions of its rebalances. Those that name none then had none.
@@ -31,10 +33,23 @@ pub struct Partition<'a> {
     pub name: String,
     pub sends: Vec<Sent<'a>>,
     /// The position of the send of each value.
-    pub by_value: FxHashMap<&'a Value, usize>,
+    pub by_value: FxHashMap<ValueKey<'a>, usize>,
     pub steps: Vec<(At, Step<'a>)>,
     /// The last read of all committed records, after all transactions had ended.
     pub audit: Option<(At, Vec<Polled<'a>>)>,
+}
+
+/// Most values are numbers. A table that holds these itself need not fetch them from all over the history to compare them.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub enum ValueKey<'a> {
+    Integer(i64),
+    Other(&'a Value),
+}
+
+impl<'a> ValueKey<'a> {
+    pub fn of(value: &'a Value) -> ValueKey<'a> {
+        value.as_i64().map_or(ValueKey::Other(value), ValueKey::Integer)
+    }
 }
 
 pub struct Sent<'a> {
@@ -74,7 +89,7 @@ pub enum Step<'a> {
     Rewound,
     /// Its position has changed at some time during this operation.
     Moved,
-    /// The offset is that of the next record to read.
+    /// The offset is that of the next record to read. Its own outcome is `Ok` if no request of it can arrive later.
     Commit {
         offset: i64,
         own_outcome: Option<Outcome>,
@@ -97,6 +112,13 @@ impl History<'_> {
 
     pub fn is_before(&self, earlier: At, later: At) -> bool {
         self.end(earlier) < self.operations[later].call
+    }
+
+    /// Returns an audit that has a record of this operation.
+    pub fn audit_of(&self, at: At) -> Option<At> {
+        let (key, send) = self.shown_sends[at]?;
+        let partition = &self.partitions[key];
+        partition.audit.as_ref().map(|(audit, _)| *audit).filter(|_| partition.sends[send].is_audited)
     }
 
     /// Returns whether a poll without an answer may have got records, between a time and the end of an operation.
@@ -133,7 +155,7 @@ impl<'a> Partition<'a> {
         let Partition { sends, by_value, steps, audit, .. } = self;
         let mut link = |at: At, records: &mut [Polled<'a>], is_audit: bool| {
             for record in records {
-                record.send = by_value.get(record.value).copied();
+                record.send = by_value.get(&ValueKey::of(record.value)).copied();
                 if let Some(position) = record.send {
                     sends[position].reader.get_or_insert(at);
                     sends[position].is_audited |= is_audit;

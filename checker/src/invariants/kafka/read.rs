@@ -2,10 +2,10 @@
 
 use super::{
     Kafka,
-    partition::{At, History, Partition, Polled, Sent, Step, TXN},
+    partition::{At, History, Partition, Polled, Sent, Step, TXN, ValueKey},
 };
 use crate::history::{Operation, Outcome, ProcessId};
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 use serde_json::Value;
 use std::{borrow::Cow, collections::BTreeSet};
 
@@ -44,6 +44,7 @@ impl<'a> History<'a> {
             fates: operations.iter().map(|operation| operation.outcome).collect(),
             shown_sends: vec![None; operations.len()],
             partitions: Vec::new(),
+            copiers: FxHashSet::default(),
             unanswered_polls: Vec::new(),
             has_rebalance_logs: false,
         };
@@ -124,14 +125,17 @@ impl<'a> Reader<'a> {
             ("poll", [polled]) => self.add_poll(at, polled),
             ("audit", [] | [Value::Null]) | ("committed", [] | [Value::Null | Value::Array(_)]) => Some(()),
             ("audit", [logs]) => self.add_audit(at, logs),
-            ("commit", [offsets, outcome @ ..]) => own_outcome(outcome).and_then(|own_outcome| {
-                self.add_offsets(at, offsets, |offset| Some(Step::Commit { offset: offset.as_i64()?, own_outcome }))
-            }),
+            ("commit", [offsets, word]) if word == "once" => self.add_commit(at, offsets, Some(Outcome::Ok)),
+            ("commit", [offsets, outcome @ ..]) => {
+                own_outcome(outcome).and_then(|own| self.add_commit(at, offsets, own))
+            }
             ("committed", [offsets]) => self.add_offsets(at, offsets, |offset| {
                 Some(Step::Committed { offset: if offset.is_null() { -1 } else { offset.as_i64()? } })
             }),
-            ("assigned", [keys]) => self.add_assignment(at, keys, None),
-            ("assigned", [keys, generation]) => self.add_assignment(at, keys, generation.as_i64()),
+            ("assigned", [keys] | [keys, Value::Null]) => self.add_assignment(at, keys, None),
+            ("assigned", [keys, generation]) => {
+                generation.as_i64().and_then(|number| self.add_assignment(at, keys, Some(number)))
+            }
             ("revoked", [keys]) => self.add_to_each(at, keys, || Step::Revoked),
             ("lost", [keys]) => self.add_to_each(at, keys, || Step::Left),
             ("rewind", [keys]) => self.add_to_each(at, keys, || Step::Rewound),
@@ -154,7 +158,7 @@ impl<'a> Reader<'a> {
         };
         let key = self.key(key);
         let partition = &mut self.history.partitions[key];
-        if partition.by_value.insert(value, partition.sends.len()).is_some() {
+        if partition.by_value.insert(ValueKey::of(value), partition.sends.len()).is_some() {
             return Err(format!(
                 "{} is sent to `{}` again, and each try needs its own value",
                 quoted(value),
@@ -199,6 +203,13 @@ impl<'a> Reader<'a> {
             }
         }
         Some(())
+    }
+
+    fn add_commit(&mut self, at: At, offsets: &Value, own_outcome: Option<Outcome>) -> Option<()> {
+        if self.history.is_transaction(at) {
+            self.history.copiers.insert(self.history.operations[at].process);
+        }
+        self.add_offsets(at, offsets, |offset| Some(Step::Commit { offset: offset.as_i64()?, own_outcome }))
     }
 
     fn add_offsets(&mut self, at: At, offsets: &Value, step: impl Fn(&Value) -> Option<Step<'a>>) -> Option<()> {
@@ -267,7 +278,7 @@ fn records(pairs: &Value) -> Option<Vec<Polled<'_>>> {
     let mut records = Vec::with_capacity(pairs.as_array()?.len());
     for pair in pairs.as_array()? {
         let [offset, value] = pair.as_array()?.as_slice() else { return None };
-        records.push(Polled { offset: offset.as_i64()?, value, send: None });
+        records.push(Polled { offset: offset.as_i64().filter(|offset| *offset >= 0)?, value, send: None });
     }
     Some(records)
 }

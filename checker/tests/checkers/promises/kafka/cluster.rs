@@ -312,7 +312,7 @@ impl Call {
             steps.push(json!(["send", KEYS[*key], sent]));
         }
         if !self.offsets.is_empty() {
-            steps.push(json!(["commit", named(self.offsets.clone())]));
+            steps.push(json!(["commit", named(self.offsets.clone()), "once"]));
         }
         json!(steps)
     }

@@ -134,11 +134,41 @@ fn only_a_clean_handover_forbids_repeats() {
 }
 
 #[test]
-fn a_commit_without_an_answer_may_arrive_late() {
+fn a_commit_may_arrive_late_unless_it_was_sent_once() {
     let commits = |first: &str| format!("{first}\n1 ok commit [[:commit {{7 5}}]]\n2 ok audit [[:committed {{7 2}}]]");
-    assert_after_sends(&commits("0 ok commit [[:commit {7 2}]]"), &["Committed Offset"]);
+    assert_after_sends(&commits("0 ok commit [[:commit {7 2} :once]]"), &["Committed Offset"]);
+    assert_after_sends(&commits("0 ok commit [[:commit {7 0}]]"), &["Committed Offset"]);
+    assert_after_sends(&commits("1 ok commit [[:commit {7 2}]]"), &[]);
     assert_after_sends(&commits("0 info commit [[:commit {7 2}]]"), &[]);
     assert_after_sends(&commits("1 ok commit [[:commit {7 2} :info]]"), &[]);
+}
+
+#[test]
+fn a_consumer_commits_only_what_it_has_polled() {
+    let commit = |before: &str| format!("{before}\n0 ok commit [[:commit {{7 5}}]]\n1 ok audit [[:committed {{7 5}}]]");
+    assert_after_sends(&commit("0 ok poll [[:poll {7 [[0 :a]]}]]"), &["Committed Offset"]);
+    for before in ["", "0 ok poll [[:poll {7 [[0 :a] [2 :b]]}]]", "0 ok poll [[:poll {7 [[0 :a]]}] [:seek [7]]]"] {
+        assert_after_sends(&commit(before), &[]);
+    }
+}
+
+#[test]
+fn a_copy_may_retry_its_batch_or_leave_before_its_first_transaction() {
+    let (poll, copy) = ("[:poll {7 [[0 :a]]}]]", "txn [[:commit {7 1}]]");
+    let retry = |between: &str| format!("0 ok poll [{poll}\n0 fail {copy}\n{between}\n0 ok {copy}");
+    assert_after_sends(&retry(""), &[]);
+    assert_after_sends(&retry("0 ok poll [[:rewind [7]]]"), &["Never Copied"]);
+    let first = format!("0 ok poll [[:assigned [7] 1] {poll}\n0 ok close [[:revoked [7]]]");
+    assert_after_sends(&format!("{first}\n1 ok poll [[:assigned [7] 2] {poll}\n1 ok {copy}"), &[]);
+}
+
+#[test]
+fn a_transaction_whose_records_are_there_has_committed_its_offsets() {
+    let copy = "0 ok poll [[:poll {7 [[0 :a]]}]]\n0 info txn [[:send 8 :d] [:commit {7 1}]]";
+    let audited =
+        |records: &str| format!("{copy}\n1 ok audit [[:audit {{8 [{records}]}}]]\n1 ok audit [[:committed {{7 nil}}]]");
+    assert_after_sends(&audited("[0 :d]"), &["Committed Offset"]);
+    assert_after_sends(&audited(""), &[]);
 }
 
 #[test]
