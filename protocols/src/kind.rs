@@ -1,6 +1,6 @@
 //! The name of a request. For HTTP, it has its method, the shape of its path, its call of S3, and its condition.
 
-use crate::{Request, http, kafka::Api, s3};
+use crate::{Answer, Request, http, kafka::Api, s3};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
@@ -94,13 +94,25 @@ impl RequestKind {
     fn parse_kafka(text: &str) -> Option<RequestKind> {
         let mut words = text.split_whitespace();
         let (api, detail) = (Api::named(words.next()?)?, words.next());
-        let is_whole = detail.is_none_or(|word| api.has_detail(word)) && words.next().is_none();
+        let is_whole = detail.is_none_or(|word| api.details().contains(&word)) && words.next().is_none();
         is_whole.then(|| RequestKind::of_kafka(api, detail))
     }
 
     /// Returns the API of a request of Kafka, and the word after its name.
     pub(crate) fn kafka(&self) -> Option<(Api, Option<&str>)> {
         Some((Api::named(&self.method).filter(|_| self.is_of_kafka)?, self.call.as_deref()))
+    }
+
+    /// Returns false if no request that this pattern describes can get an answer. Only a request shows whether it is one of S3.
+    pub fn may_get(&self, answer: Answer) -> bool {
+        match self.kafka() {
+            Some((api, None)) => {
+                answer.fits(self)
+                    || api.details().iter().any(|word| answer.fits(&RequestKind::of_kafka(api, Some(word))))
+            }
+            Some(_) => answer.fits(self),
+            None => !answer.is_of_kafka(),
+        }
     }
 
     pub fn is_of_kafka(&self) -> bool {

@@ -90,8 +90,9 @@ impl Api {
         LAYOUTS.iter().find(|layout| layout.name == self.name)
     }
 
-    pub fn has_detail(self, word: &str) -> bool {
-        self.layout().is_some_and(|layout| layout.details.contains(&word))
+    /// Returns the words that can follow its name.
+    pub fn details(self) -> &'static [&'static str] {
+        self.layout().map_or(&[], |layout| layout.details)
     }
 
     /// Requests that no producer or consumer needs count as reads.

@@ -103,6 +103,9 @@ fn a_code_fits_only_where_a_broker_may_give_it() {
     assert_eq!(fits(&frame([12, 0], 1, b""), "COORDINATOR_LOAD_IN_PROGRESS"), [false, false]);
     assert!((0..ANSWERS).all(|position| !answer(position).fits(&kind(&produce(0)))));
     assert!(!Answer::SlowReply.fits(&kind(b"GET / HTTP/1.1\r\n\r\n")) && !Answer::CutBody.fits(&kind(&produce(1))));
+    let may_get = |name| RequestKind::parse(name).expect("a name").expect("a right one").may_get(answer(0));
+    let names = ["InitProducerId", "InitProducerId idempotent", "Produce", "PUT /a"];
+    assert_eq!(names.map(may_get), [true, false, false, false]);
     assert!(Code::BEFORE.iter().chain(&Code::AFTER).all(|name| Code::named(name).is_some()));
 }
 

@@ -63,11 +63,15 @@ impl PlannedFault {
 
     /// Returns why no request can ever get the answer of this fault.
     pub(in crate::nemesis) fn lacks_request(&self, system: &dyn System, test: &Test) -> Option<&'static str> {
-        self.kind.traits.answer?;
+        let answer = self.answer()?;
         let awaited = self.awaited_message().and_then(Result::ok).map(|AwaitedMessage { kind, .. }| kind);
         let is_request = |content: &Content| matches!(content, Content::Request(_)) || *content == Content::ANY;
         if awaited.as_ref().is_some_and(|kind| kind.is_answer || !is_request(&kind.content)) {
-            Some("its `at_message` has to name a request, as in \"clients sends `PUT /orders/*`\"")
+            Some(
+                "its `at_message` has to name a request, as in \"clients sends `PUT /orders/*`\" or \"app sends `Produce`\"",
+            )
+        } else if awaited.as_ref().and_then(|kind| kind.request()).is_some_and(|request| !request.may_get(answer)) {
+            Some("no correct server gives this answer to the request in its `at_message`")
         } else if awaited.is_none_or(|kind| kind.to.is_none()) && self.servers(system, test).is_empty() {
             Some("no role has `dependency = true`; name the role that answers, with --role or in the schedule")
         } else {
