@@ -470,6 +470,7 @@ const NEMESIS_CONSTANTS: [&str; 2] = ["UPGRADE", "NEMESES"];
 /// Other files, each with the names that it may contain.
 const NAMES_ALLOWED: &[(&str, &str)] = &[
     // These words have another meaning here.
+    ("checker/src/invariants/kafka/read.rs", "crash"),
     ("checker/src/linearizability/specification.rs", "call"),
     ("checker/src/objects/multi_register.rs", "hold"),
     ("harness/engine/src/monitor/decoder.rs", "connection"),

@@ -1,15 +1,12 @@
-//! Shows the nodes of a system with several roles as `n3 (db)`. Files and identities keep the bare names.
+//! Shows the nodes of a system with several roles as `n3 (db)`. Files keep the bare names.
 
 use crate::{
     store::{RunDir, read_json},
     symptom::RECOVERY,
     test::Test,
-    verdict::{Evidence, Reason},
+    verdict::{Evidence, Origin, Reason},
 };
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    ops::Range,
-};
+use std::{collections::BTreeMap, ops::Range};
 
 #[derive(Clone, Debug, Default)]
 pub struct NodeLabels {
@@ -50,9 +47,11 @@ impl NodeLabels {
         self.roles.get(node).map(String::as_str)
     }
 
-    /// Returns the roles of the nodes that a line of a program names.
-    pub(crate) fn roles_in(&self, line: &str) -> BTreeSet<&str> {
-        line.split(|letter: char| !letter.is_alphanumeric()).filter_map(|word| self.role(word)).collect()
+    /// Returns the origin of a failed command with the roles of the nodes that its error names.
+    pub fn with_roles(&self, origin: Origin) -> Origin {
+        let error = origin.error.as_deref().or(origin.said.lines().next()).unwrap_or_default();
+        let roles = error.split(|letter: char| !letter.is_alphanumeric()).filter_map(|word| self.role(word));
+        Origin { identity: origin.identity.naming(&roles.collect()), ..origin }
     }
 
     pub fn label(&self, node: &str) -> String {

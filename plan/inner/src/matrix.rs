@@ -108,9 +108,9 @@ mod tests {
     fn all_names_have_their_turn_with_each_seed() {
         let all = slice("--seed 5", 2, "1/1").expect("a matrix");
         // `upgrade` needs a program that only the user can name, and `file-crash`, `file-damage` and `action` another
-        // system. `hold`, `message`, `answer`, `preempt` and `burst` have to be named, and so does `health`.
+        // system. `hold`, `message`, `answer`, `broker`, `preempt` and `burst` have to be named, and so does `health`.
         // The node lacks the operations of ten workloads.
-        let pairs = (registry::WORKLOADS.iter().count() - 12) * (registry::nemeses().iter().count() - 9);
+        let pairs = (registry::WORKLOADS.iter().count() - 12) * (registry::nemeses().iter().count() - 10);
         assert_eq!(all.len(), 2 * pairs);
         assert_eq!(all.iter().collect::<BTreeSet<_>>().len(), all.len(), "no test comes twice");
         assert!(all[..pairs].iter().all(|(.., seed)| *seed == 5) && all[pairs..].iter().all(|(.., seed)| *seed == 6));

@@ -154,7 +154,7 @@ pub fn nemeses() -> Names {
     let families = FAMILIES.iter().map(|family| (family.name, family.summary));
     let sets = [
         (NONE, "no faults"),
-        (ALL, "those that fit the system, except hold, message, answer, kafka, preempt, burst and file-damage"),
+        (ALL, "those that fit the system, except hold, message, answer, broker, preempt, burst and file-damage"),
         (SWARM, "some of those in `all`, chosen at random, with random frequency, severity and targets"),
     ];
     Names(sets.into_iter().chain(families).collect())

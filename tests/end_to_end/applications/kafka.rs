@@ -20,7 +20,7 @@ fn with_scripts(scripts: &[(&str, &str)]) -> SmallSystem {
 }
 
 fn at(request: &str, kind: &str) -> String {
-    format!("nemesis = 'kafka', kind = {kind}, at_message = 'clients sends `{request}`', start = 0, duration = '3s'")
+    format!("nemesis = 'broker', kind = {kind}, at_message = 'clients sends `{request}`', start = 0, duration = '3s'")
 }
 
 /// Runs a function under these faults, both really and in a simulation. Returns the evidence of the faults in each run.
@@ -65,6 +65,6 @@ fn a_search_finds_a_repeated_commit_and_names_its_request() {
     let system =
         system.replace("system.toml", "test.nodes", "commands.expected = ['ConnectionResetError']\ntest.nodes");
     let said =
-        system.run("search --system system.toml --deterministic --nemesis kafka --jobs 1 --trials 8 --seed 1", 1);
-    assert_has(&said, &["committed twice", "kafka code-after", "as clients sends `EndTxn commit` to n1"]);
+        system.run("search --system system.toml --deterministic --nemesis broker --jobs 1 --trials 8 --seed 1", 1);
+    assert_has(&said, &["committed twice", "broker code-after", "as clients sends `EndTxn commit` to n1"]);
 }

@@ -11,7 +11,6 @@ use super::{
 use crate::{
     checker::{CheckResult, Violation, Witness, assertions, judge::is_gate},
     crash,
-    labels::NodeLabels,
     mask::masked,
     symptom::{RECOVERY, Symptom},
     test::{Commands, HEALTH},
@@ -169,12 +168,6 @@ impl Origin {
             Witness::None => None,
         };
         Origin::new(Identity::of_property(checker, violation), node)
-    }
-
-    /// Returns this origin with the roles of the nodes that the error of its command names.
-    pub fn naming_roles(self, labels: &NodeLabels) -> Origin {
-        let error = self.error.as_deref().or(self.said.lines().next()).unwrap_or_default();
-        Origin { identity: self.identity.naming(&labels.roles_in(error)), ..self }
     }
 
     /// Returns this origin for a process that has ended with this status and this last output.

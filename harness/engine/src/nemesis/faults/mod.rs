@@ -45,7 +45,7 @@ cfg_if! { if #[cfg(all())] {
     mod stop;
     mod message;
     mod answer;
-    mod kafka;
+    mod broker;
 }}
 
 pub(crate) use corrupt::UNEXPLAINED;

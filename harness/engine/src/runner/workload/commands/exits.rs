@@ -51,7 +51,7 @@ pub fn failures(record: &Record, ends: &CommandEnds, labels: &NodeLabels) -> Jud
         let whole = parts.into_iter().map(|output| accuse(operation, output.to_vec(), &record.faults, ended));
         let identities = known.entry(&operation.f).or_default();
         for (violation, origin) in tests.iter().map(|test| accuse_test(operation, &record.faults, test)).chain(whole) {
-            let origin = origin.naming_roles(labels);
+            let origin = labels.with_roles(origin);
             if identities.len() < FAILURES_MAX && identities.insert(origin.identity.clone()) {
                 found.push((violation, origin));
             }

@@ -8,7 +8,7 @@ use crate::nemesis::plan::answer::CODE;
 use whitewater_protocols::{Answer, Code};
 
 pub(super) const FAMILY: Family = Family {
-    name: "kafka",
+    name: "broker",
     summary: "let a Kafka broker give error codes, or delay or cut off the requests of one client; needs the sandbox",
     kinds: &[&CODE_BEFORE, &CODE_AFTER, &SLOW_REPLY, &LATE_REQUEST, &CUT_OFF],
 };
