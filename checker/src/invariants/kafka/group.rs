@@ -206,7 +206,9 @@ impl Group {
             let generations = commit.handover.and_then(|tenure| tenure.generation).zip(sighting.generation);
             let is_handover =
                 generations.is_some_and(|(old, new)| old < new) && !history.is_before(sighting.first, commit.at);
-            let is_audited = history.audit_of(commit.at).is_some_and(|audit| history.is_before(audit, sighting.first));
+            let audit = history.audit_of(commit.at);
+            let is_audited =
+                audit.is_some_and(|audit| audit == sighting.first || history.is_before(audit, sighting.first));
             is_handover || is_audited || history.is_before(commit.at, sighting.first)
         };
         let mut recent = begun.iter().rev().take_while(|commit| commit.highest > sighting.offset);

@@ -169,6 +169,8 @@ fn a_transaction_whose_records_are_there_has_committed_its_offsets() {
         |records: &str| format!("{copy}\n1 ok audit [[:audit {{8 [{records}]}}]]\n1 ok audit [[:committed {{7 nil}}]]");
     assert_after_sends(&audited("[0 :d]"), &["Committed Offset"]);
     assert_after_sends(&audited(""), &[]);
+    let in_one = format!("{copy}\n1 ok audit [[:audit {{8 [[0 :d]]}}] [:committed {{7 nil}}]]");
+    assert_after_sends(&in_one, &["Committed Offset"]);
 }
 
 #[test]
