@@ -36,7 +36,7 @@ pub enum Answer {
     CodeAfter(Code),
     /// The response waits until the fault ends.
     SlowReply,
-    /// So does the request, also if its client has left by then.
+    /// The request waits until the fault ends, also if its client has left by then.
     LateRequest,
     /// A reset after the effect. Until the fault ends, each further request of that client gets [`Answer::ResetBefore`].
     CutOff,

@@ -33,7 +33,7 @@ enum Phase {
     Awaiting(Awaited),
     /// The request waits until its fault ends.
     HoldingRequest(Request),
-    /// So do these bytes of the broker.
+    /// These bytes of the broker wait until the fault ends.
     HoldingResponse(Vec<u8>),
     /// The framing is lost, and all bytes pass.
     Blind,

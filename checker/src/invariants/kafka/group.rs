@@ -25,7 +25,7 @@ struct Tenure {
     position: Option<i64>,
 }
 
-/// One that has not failed.
+/// A commit that has not failed.
 struct Commit {
     at: At,
     offset: i64,
@@ -239,8 +239,8 @@ impl Group {
         });
     }
 
-    /// No record below the offset is left that nobody has polled or committed. `reached` comes from the earlier steps. A poll
-    /// that was open since that time may have had any records.
+    /// Accuses a sighting if the group has passed a record that no consumer has polled or committed. `reached` is the highest
+    /// offset that the earlier steps allow. An unanswered poll that was open after `since` may have got that record.
     fn check_ceiling<'a>(
         &self,
         log: &Log<'a>,

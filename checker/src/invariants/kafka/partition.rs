@@ -71,7 +71,6 @@ pub struct Polled<'a> {
     pub send: Option<usize>,
 }
 
-/// What a consumer has done or learnt.
 pub enum Step<'a> {
     Poll {
         records: Vec<Polled<'a>>,

@@ -16,7 +16,7 @@ const IGNORED: [&str; 2] = ["crash", "debug-topic-partitions"];
 /// The number of characters of a step that an error quotes.
 const QUOTED_MAX: usize = 60;
 
-/// What is wrong with an operation.
+/// The sentence with which the reader refuses an operation.
 type Mistake = String;
 
 #[derive(Default)]

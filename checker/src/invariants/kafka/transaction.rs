@@ -81,7 +81,8 @@ fn reads_between_transactions(history: &History<'_>) -> Vec<Read> {
     reads
 }
 
-/// Removes the operations that nobody reads until none is left. Each one that stays has a reader that stays, too.
+/// Repeatedly removes each transaction whose records no remaining transaction has polled. Each remaining transaction then has a
+/// remaining reader, so a walk from writer to reader ends in a cycle.
 fn find_cycle(reads: &[Read], operations: usize) -> Option<Vec<Read>> {
     let mut reads = reads.to_vec();
     crate::sort::by_number(&mut reads, |read| read.reader as u64);
