@@ -35,7 +35,7 @@ pub struct Partition<'a> {
     /// The position of the send of each value.
     pub by_value: FxHashMap<ValueKey<'a>, usize>,
     pub steps: Vec<(At, Step<'a>)>,
-    /// The last read of all committed records, after all transactions had ended.
+    /// The read of all committed records, after all transactions had ended.
     pub audit: Option<(At, Vec<Polled<'a>>)>,
 }
 

@@ -124,7 +124,7 @@ impl<'a> Reader<'a> {
             }
             ("poll", [polled]) => self.add_poll(at, polled),
             ("audit", [] | [Value::Null]) | ("committed", [] | [Value::Null | Value::Array(_)]) => Some(()),
-            ("audit", [logs]) => self.add_audit(at, logs),
+            ("audit", [logs]) => self.add_audit(at, logs)?,
             ("commit", [offsets, word]) if word == "once" => self.add_commit(at, offsets, Some(Outcome::Ok)),
             ("commit", [offsets, outcome @ ..]) => {
                 own_outcome(outcome).and_then(|own| self.add_commit(at, offsets, own))
@@ -195,14 +195,16 @@ impl<'a> Reader<'a> {
         }
     }
 
-    fn add_audit(&mut self, at: At, logs: &'a Value) -> Option<()> {
-        for (name, pairs) in logs.as_object()? {
-            let (key, records) = (self.named(name), records(pairs)?);
-            if self.history.operations[at].outcome == Outcome::Ok {
-                self.history.partitions[key].audit = Some((at, records));
+    fn add_audit(&mut self, at: At, logs: &'a Value) -> Result<Option<()>, Mistake> {
+        let Some(logs) = logs.as_object() else { return Ok(None) };
+        for (name, pairs) in logs {
+            let (key, Some(records)) = (self.named(name), records(pairs)) else { return Ok(None) };
+            let is_ok = self.history.operations[at].outcome == Outcome::Ok;
+            if is_ok && self.history.partitions[key].audit.replace((at, records)).is_some() {
+                return Err(format!("`{name}` has a second audit; record the earlier one as a `poll`"));
             }
         }
-        Some(())
+        Ok(Some(()))
     }
 
     fn add_commit(&mut self, at: At, offsets: &Value, own_outcome: Option<Outcome>) -> Option<()> {

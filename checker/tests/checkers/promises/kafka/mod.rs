@@ -229,6 +229,13 @@ fn a_weaker_promise_allows_its_anomalies_and_counts_them() {
 }
 
 #[test]
+fn a_second_audit_cannot_hide_the_first() {
+    let audits = "0 ok send [[:send :x [0 :a]]]\n1 ok audit [[:audit {:x []}]]\n1 ok audit [[:audit {:x [[0 :a]]}]]";
+    let result = judge(Kafka::default(), history(audits));
+    assert!(result.verdict == Verdict::Unknown && result.summary.contains("second audit"), "{result:?}");
+}
+
+#[test]
 fn a_history_of_another_form_is_not_judged() {
     for text in
         ["0 ok send [:x 1]", "0 ok read nil", "0 ok poll [[:poll {:x [3]}]]", "0 ok send [[:send :x 1] [:send :x 1]]"]
