@@ -84,8 +84,7 @@ func (c *franzClient) open(ctx context.Context, settings settings) error {
 	}
 
 	if transactional {
-		// Loading the producer ID ends the transaction that an earlier client may have left open.
-		if _, _, err := c.kafka.ProducerID(ctx); err != nil {
+		if err := c.loadProducerID(ctx); err != nil {
 			return err
 		}
 	}
@@ -93,6 +92,18 @@ func (c *franzClient) open(ctx context.Context, settings settings) error {
 		c.kafka.AddConsumeTopics(c.consumer.Topic)
 	}
 	return nil
+}
+
+// loadProducerID ends the transaction that an earlier client may have left open.
+func (c *franzClient) loadProducerID(ctx context.Context) error {
+	for {
+		// While the broker aborts that transaction, franz-go 1.20 fails here, and tries again at the next call.
+		_, _, err := c.kafka.ProducerID(ctx)
+		if !errors.Is(err, kerr.ConcurrentTransactions) || ctx.Err() != nil {
+			return err
+		}
+		time.Sleep(retryPause)
+	}
 }
 
 // By default, franz-go's producer is idempotent and waits for all replicas.
