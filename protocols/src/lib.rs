@@ -16,7 +16,7 @@
 mod answer;
 mod exchange;
 mod http;
-mod kafka;
+pub mod kafka;
 mod kind;
 mod request;
 mod s3;

@@ -5,7 +5,7 @@
 
 use crate::nearest::find_named;
 use rand::{RngExt, rngs::Xoshiro256PlusPlus, seq::SliceRandom};
-use std::{collections::BTreeMap, ops::RangeInclusive};
+use std::{collections::BTreeMap, ops::RangeInclusive, time::Duration};
 
 /// The value of `--features` for a run without any.
 pub const NONE: &str = "none";
@@ -15,6 +15,8 @@ pub struct Feature {
     pub name: &'static str,
     pub group: Group,
     pub not_with: &'static [String],
+    /// Set if its run needs all CPUs: the time for which that run may go on after its load.
+    pub time_after_load: Option<Duration>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -25,6 +27,10 @@ pub struct Group {
 }
 
 impl Feature {
+    pub fn new(name: &'static str, group: Group) -> Feature {
+        Feature { name, group, not_with: &[], time_after_load: None }
+    }
+
     fn excludes(&self, other: &Feature) -> bool {
         self.not_with.iter().any(|name| name == other.name) || other.not_with.iter().any(|name| name == self.name)
     }
@@ -61,9 +67,9 @@ pub fn named(offered: &[Feature], names: &[String]) -> Result<Vec<String>, Strin
     let mut found = Vec::<&Feature>::new();
     for name in names.iter().map(|name| name.trim()).filter(|name| *name != NONE) {
         if offered.is_empty() {
-            return Err("only a system whose [client] speaks SQL has features".to_owned());
+            return Err("only a system whose [client] speaks SQL or the protocol of Kafka has features".to_owned());
         }
-        let feature = find_named("feature of this system and isolation level", name, offered, |feature| feature.name)?;
+        let feature = find_named("feature of this system and variant", name, offered, |feature| feature.name)?;
         if let Some(other) = found.iter().find(|other| other.excludes(feature)) {
             return Err(format!("{name} cannot be combined with {}", other.name));
         }
@@ -92,7 +98,7 @@ mod tests {
 
     #[test]
     fn features_that_exclude_each_other_are_neither_drawn_nor_accepted() {
-        let feature = |name, not_with| Feature { name, group: Group { name: "all", per_run: 1..=2 }, not_with };
+        let feature = |name, not_with| Feature { not_with, ..Feature::new(name, Group { name: "all", per_run: 1..=2 }) };
         let offered = [feature("a", &*vec!["b".to_owned()].leak()), feature("b", &[]), feature("c", &[])];
         let drawn = BTreeSet::from_iter((0..100).map(|seed| draw(&offered, &mut seed::rng(seed, "")).concat()));
         assert!(drawn.iter().eq(["a", "ac", "b", "bc", "c"]));

@@ -186,7 +186,7 @@ impl Entry {
 
     pub fn feature(&'static self) -> Feature {
         let group = GROUPS.into_iter().find(|group| group.name == self.group).expect("a test reads each catalog");
-        Feature { name: &self.name, group, not_with: &self.not_with }
+        Feature { not_with: &self.not_with, ..Feature::new(&self.name, group) }
     }
 }
 

@@ -39,6 +39,7 @@ use whitewater_model::{
     lock,
     store::RunDir,
     test::{Conventions, RunSpec},
+    words::plural,
 };
 
 /// The time for a session that is not a client's to begin. A paused node must not keep it from the others for long.
@@ -89,7 +90,7 @@ impl Given {
     fn of(test: &RunSpec, dialect: Dialect) -> Result<Given, String> {
         let application = test.transactions.as_ref().map(|it| Application::parse(&it.files, dialect)).transpose();
         let application = application.map_err(|error| format!("--transactions: {error}"))?;
-        Ok(Given { application, cases: stored::parse(&test.sql_cases)? })
+        Ok(Given { application, cases: stored::parse(&test.cases)? })
     }
 }
 
@@ -306,10 +307,13 @@ impl Auditor for Database {
         let mut journal = self.journal();
         journal.flush();
         let mut audit = journal.summed_up(&self.requested.0);
+        audit.examined = format!("{} of the table and its indexes", plural(audit.audits, "audit", "audits"));
         let is_given = self.given.as_ref().is_ok_and(|it| it.application.is_some() || !it.cases.is_empty());
         if journal.start.is_some() && (is_given || self.requested.0.iter().any(|entry| entry.has_cases)) {
             journal.cases.add_to(&mut audit, self.has_faults && !is_given);
-            audit.cases = journal.cases.judged();
+        }
+        if let cases @ 1.. = journal.cases.judged() {
+            audit.examined = format!("{} and {}", plural(cases, "interleaving", "interleavings"), audit.examined);
         }
         audit
     }

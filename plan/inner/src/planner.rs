@@ -309,7 +309,7 @@ mod tests {
         names.extend(Table::try_from(&described).expect("settings"));
         let names: BTreeSet<&str> = names.keys().map(String::as_str).collect();
         // Only the file of a saved test has cases, and its command names that file.
-        assert_eq!(names, config::names().filter(|name| *name != "sql_cases").collect());
+        assert_eq!(names, config::names().filter(|name| !name.ends_with("cases")).collect());
 
         let all = options("--system etcd --nemesis all --upgrade-to etcd=/bin/new");
         for given in [

@@ -38,7 +38,7 @@ pub(crate) fn validated(
     system: &dyn System,
     system_file: Option<SystemFile>,
 ) -> Result<RunSpec, String> {
-    let Options { base: settings, features: named_features, transactions, sql_cases } = options;
+    let Options { base: settings, features: named_features, transactions, cases, sql_cases } = options;
     let seed = settings.seed.expect(BUILT_IN);
     let election_timeout = settings.election_timeout.expect(BUILT_IN);
     let SpanRange(election_min, election_max) = election_timeout;
@@ -68,9 +68,9 @@ pub(crate) fn validated(
     let profile = system.profile(&draft);
     let fail_over = (!profile.has_fixed_times).then_some(profile.fail_over);
     let times = Times::of(&settings, fail_over);
-    let has_features = !profile.features.is_empty() && settings.commands.is_none();
+    let needs_long_load = profile.speaks_sql && settings.commands.is_none();
     let (times, duration) =
-        if has_features { times.with_short_faults(&settings) } else { (times, settings.nemesis_duration) };
+        if needs_long_load { times.with_short_faults(&settings) } else { (times, settings.nemesis_duration) };
     let bugs = registry::bugs().find_all("bug", &settings.bug.expect(BUILT_IN))?;
     if let Some(bug) = bugs.first().filter(|_| !profile.has_seeded_bugs) {
         return Err(format!("--bug {bug}: only the system raft has bugs that can be switched on"));
@@ -189,18 +189,21 @@ pub(crate) fn validated(
         features: Vec::new(),
         transactions: transactions.as_deref().map(crate::transactions::read).transpose()?,
         known_crashes: Vec::new(),
-        sql_cases: sql_cases.unwrap_or_default(),
+        cases: cases.into_iter().chain(sql_cases).flatten().collect(),
         idle_nemeses: Vec::new(),
         setups: SetupUse::Own,
         kept_setups: None,
     };
     let profile = system.profile(&test);
-    if (test.transactions.is_some() || !test.sql_cases.is_empty()) && (profile.features.is_empty() || test.nodes > 1) {
+    if test.transactions.is_some() && (!profile.speaks_sql || test.nodes > 1) {
         return Err(
-            "--transactions and `sql_cases` need one node whose [client] speaks SQL; for a built-in system, choose an \
-                    isolation level with --variant"
+            "--transactions needs one node whose [client] speaks SQL; for a built-in system, choose an isolation level \
+             with --variant"
                 .to_owned(),
         );
+    }
+    if !test.cases.is_empty() && (profile.features.is_empty() || profile.speaks_sql && test.nodes > 1) {
+        return Err("`cases` needs one node whose [client] speaks SQL, or an adapter for Kafka".to_owned());
     }
     if test.consistency.is_none() {
         test.consistency = profile.promise.and_then(|name| promise::chosen(workload, name).ok());

@@ -54,6 +54,7 @@ pub const SYSTEMS: Names = names(&[
     ("zookeeper", "ZooKeeper (Debian's package zookeeper)"),
     ("postgres", "PostgreSQL, at each isolation level and with replicas (Debian's package postgresql)"),
     ("mysql", "MySQL or MariaDB, also with Galera (Debian's package mariadb-server)"),
+    ("kafka", "Apache Kafka, from the folder of a release or of its jars (--binary kafka=DIR)"),
 ]);
 
 pub const WORKLOADS: Names = names(&[

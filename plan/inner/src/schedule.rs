@@ -132,7 +132,7 @@ pub(crate) fn with_rules(
     // The file is meant to be kept beside the system's own.
     options.system = options.system.take().map(|system| from_here(Path::new(&system)).display().to_string());
     options.commands = options.commands.take().map(|folder| from_here(&folder).to_owned());
-    options.sql_cases = Some(test.sql_cases.clone()).filter(|cases| !cases.is_empty());
+    options.cases = Some(test.cases.clone()).filter(|cases| !cases.is_empty());
     // It is also meant to run next year, when new certificates would not be valid at today's start.
     options.start_time = options.start_time.filter(|time| *time != StartTime::usual());
     options.user = options.user.filter(|user| *user != User::usual());

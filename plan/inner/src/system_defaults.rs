@@ -17,7 +17,9 @@ const NOT_IN_FILE: [&str; 2] = ["system", "out"];
 const WITHOUT_SERVER: &str = "nodes = 1\nnemesis = 'kill,power'";
 /// The defaults of a server that speaks SQL. Several such nodes would not replicate without further settings.
 const WITH_SQL: &str = "nodes = 1\nworkload = 'rows'\nnemesis = 'kill'";
-const SQL_PROTOCOLS: [&str; 2] = ["postgres", "mysql"];
+/// The defaults of a server that speaks the protocol of Kafka.
+const WITH_BROKERS: &str = "nodes = 1\nworkload = 'kafka'\nnemesis = 'kill'";
+const OF_PROTOCOLS: [(&str, &str); 3] = [("postgres", WITH_SQL), ("mysql", WITH_SQL), ("kafka", WITH_BROKERS)];
 const VARIANT: &str = "variant";
 /// The time between two faults for nodes of Maelstrom that state no fail-over, for which a fault could wait.
 const NEMESIS_INTERVAL: &str = "10s";
@@ -57,8 +59,8 @@ impl SystemDefaults {
         if let Some(nodes) = &defaults.maelstrom {
             nodes.check().map_err(|(field, sentence)| toml_text::at(text, &["maelstrom", field], &sentence))?;
             defaults.test = of_maelstrom(nodes).into_iter().chain(defaults.test).collect();
-        } else if defaults.speaks_sql() && !defaults.test.contains_key("commands") {
-            defaults.test = toml_text::parse::<Table>(WITH_SQL)?.into_iter().chain(defaults.test).collect();
+        } else if let Some(usual) = defaults.of_protocol().filter(|_| !defaults.test.contains_key("commands")) {
+            defaults.test = toml_text::parse::<Table>(usual)?.into_iter().chain(defaults.test).collect();
         } else if !defaults.pinned.is_empty() {
             defaults.use_templates()?;
         } else if !defaults.node.contains_key("command") {
@@ -85,9 +87,9 @@ impl SystemDefaults {
         Ok(defaults)
     }
 
-    fn speaks_sql(&self) -> bool {
-        let protocol = self.client.as_ref().and_then(|client| client.get("protocol")?.as_str());
-        protocol.is_some_and(|protocol| SQL_PROTOCOLS.contains(&protocol))
+    fn of_protocol(&self) -> Option<&'static str> {
+        let protocol = self.client.as_ref()?.get("protocol")?.as_str()?;
+        OF_PROTOCOLS.into_iter().find(|(name, _)| *name == protocol).map(|(_, defaults)| defaults)
     }
 
     /// Makes the test templates in the images the workload, unless the file has one. Several templates become variants,

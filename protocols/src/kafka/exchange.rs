@@ -14,7 +14,7 @@ const PREFIX_BYTES: usize = 8;
 /// No client has more requests under way. So another ID shows that the takeover was in the middle of a response.
 const UNDER_WAY_MAX: i32 = 1000;
 
-pub(crate) struct KafkaExchange {
+pub struct KafkaExchange {
     output: Output,
     /// The client's bytes from the start of a frame on, which the broker has not got.
     from_client: Vec<u8>,
@@ -55,12 +55,19 @@ struct Response {
     is_dropped: bool,
 }
 
+/// Begins with the first byte of a connection.
+impl Default for KafkaExchange {
+    fn default() -> KafkaExchange {
+        let (output, from_client, prefix) = Default::default();
+        KafkaExchange { output, from_client, prefix, response: None, phase: Phase::Passing }
+    }
+}
+
 impl KafkaExchange {
     /// Begins with the head of the request.
-    pub fn new(request: Request, answer: Answer) -> KafkaExchange {
+    pub(crate) fn new(request: Request, answer: Answer) -> KafkaExchange {
         let (from_client, phase) = (request.bytes.clone(), Phase::Collecting(request, answer));
-        let mut exchange =
-            KafkaExchange { output: Output::default(), from_client, prefix: Vec::new(), response: None, phase };
+        let mut exchange = KafkaExchange { from_client, phase, ..KafkaExchange::default() };
         exchange.advance();
         exchange
     }

@@ -9,13 +9,13 @@ mod code;
 mod exchange;
 mod refusal;
 mod request;
-mod wire;
+pub mod wire;
 
 pub(crate) use api::Api;
 pub use code::Code;
 pub(crate) use code::codes_of;
-pub(crate) use exchange::KafkaExchange;
-pub(crate) use request::{Request, Requests};
+pub use exchange::KafkaExchange;
+pub use request::{Request, Requests};
 
 /// The bytes before a frame that give its size.
 const SIZE_BYTES: usize = 4;

@@ -17,8 +17,8 @@ pub struct Request {
     pub(crate) api: Api,
     pub(crate) detail: Option<&'static str>,
     pub(crate) client_id: String,
-    pub(super) version: i16,
-    pub(super) correlation: i32,
+    pub version: i16,
+    pub correlation: i32,
     /// The position of the body in the frame. It is known only for a request with a layout.
     pub(super) body: usize,
 }
@@ -54,6 +54,15 @@ pub(super) fn frame_bytes(bytes: &[u8]) -> Result<Option<usize>, Unreadable> {
 }
 
 impl Request {
+    pub fn api_name(&self) -> &'static str {
+        self.api.name
+    }
+
+    /// Returns whether it and its response have a flexible version. That is known only if it can get an error code.
+    pub fn is_flexible(&self) -> Option<bool> {
+        self.api.layout().map(|layout| self.version >= layout.flexible_from)
+    }
+
     /// Reads the head of a frame.
     pub(super) fn parse(frame: &[u8]) -> Result<Request, Unreadable> {
         let bytes = &frame[..frame.len().min(HEAD_BYTES)];

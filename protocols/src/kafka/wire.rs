@@ -3,7 +3,7 @@
 
 /// Each method returns `None` if the bytes end too early, or cannot be of its type.
 #[derive(Clone)]
-pub(super) struct Reader<'a> {
+pub struct Reader<'a> {
     pub bytes: &'a [u8],
     pub is_flexible: bool,
 }
@@ -25,9 +25,23 @@ impl<'a> Reader<'a> {
         Some(i32::from_be_bytes(*self.take(4)?.first_chunk()?))
     }
 
+    pub fn long(&mut self) -> Option<i64> {
+        Some(i64::from_be_bytes(*self.take(8)?.first_chunk()?))
+    }
+
+    /// Reads a number of a record, whose lowest bit is its sign.
+    pub fn zigzag(&mut self) -> Option<i64> {
+        let number = self.varint_of(u64::BITS)? as u64;
+        Some((number >> 1).cast_signed() ^ -(number & 1).cast_signed())
+    }
+
     fn varint(&mut self) -> Option<usize> {
+        self.varint_of(u32::BITS)
+    }
+
+    fn varint_of(&mut self, bits: u32) -> Option<usize> {
         let mut number = 0;
-        for shift in (0..32).step_by(7) {
+        for shift in (0..bits).step_by(7) {
             let byte = self.byte()?;
             number |= usize::from(byte & 0x7f) << shift;
             if byte < 0x80 {
@@ -73,7 +87,7 @@ impl<'a> Reader<'a> {
     }
 }
 
-pub(super) struct Writer {
+pub struct Writer {
     pub bytes: Vec<u8>,
     pub is_flexible: bool,
 }
@@ -102,6 +116,10 @@ impl Writer {
             number >>= 7;
         }
         self.raw(&[number as u8])
+    }
+
+    pub fn zigzag(&mut self, number: i64) -> &mut Writer {
+        self.varint(((number << 1) ^ (number >> 63)) as usize)
     }
 
     pub fn string(&mut self, text: &[u8]) -> &mut Writer {

@@ -43,6 +43,8 @@ pub struct Kafka {
 impl Kafka {
     pub const NAME: &str = "kafka";
     pub const READ_UNCOMMITTED: Kafka = Kafka { may_repeat: false, reads_uncommitted: true };
+    #[doc(hidden)]
+    pub const MAY_REPEAT: Kafka = Kafka { may_repeat: true, reads_uncommitted: false };
     pub const AT_LEAST_ONCE: Kafka = Kafka { may_repeat: true, reads_uncommitted: true };
 }
 

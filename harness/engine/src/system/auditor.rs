@@ -31,8 +31,8 @@ pub trait Auditor: Send + Sync {
 pub struct Audit {
     /// The number of audits of a node that have ended.
     pub audits: u64,
-    /// The number of interleavings that were judged.
-    pub cases: u64,
+    /// The audits and the cases in words, as the subject of a sentence.
+    pub examined: String,
     pub damage: Vec<Damage>,
     pub situations: Vec<Situation>,
     pub gaps: Vec<Gap>,

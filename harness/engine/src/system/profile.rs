@@ -67,6 +67,8 @@ pub struct Profile {
     /// The promise for transactions that holds unless the user names one.
     pub promise: Option<&'static str>,
     pub features: Vec<Feature>,
+    /// Whether the clients send SQL. The bugs of its features need a long and fast load.
+    pub speaks_sql: bool,
 
     /// How long a fail-over may take: the time from the loss of a leader until a connected majority serves again.
     /// Availability is judged by it.
@@ -124,6 +126,7 @@ impl Profile {
             offers_any_reads: false,
             promise: None,
             features: Vec::new(),
+            speaks_sql: false,
             fail_over,
             states_fail_over: true,
             has_fixed_times: false,

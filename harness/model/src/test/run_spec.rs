@@ -39,9 +39,9 @@ pub struct RunSpec {
     pub features: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub transactions: Option<Transactions>,
-    /// The text of each failed interleaving that this run tries again.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub sql_cases: Vec<String>,
+    /// The text of each failed interleaving or small case that this run tries again.
+    #[serde(alias = "sql_cases", skip_serializing_if = "Vec::is_empty")]
+    pub cases: Vec<String>,
     /// The constructs of each interleaving that has crashed the server in an earlier trial of a search.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub known_crashes: Vec<Vec<String>>,
@@ -96,10 +96,10 @@ impl RunSpec {
         RunSpec::new(Test::example())
     }
 
-    /// Returns the test that tries these stored interleavings. They run after the load, so that can be short.
-    pub fn with_only_cases(&self, sql_cases: Vec<String>) -> RunSpec {
+    /// Returns the test that tries these stored cases. They run after the load, so that can be short.
+    pub fn with_only_cases(&self, cases: Vec<String>) -> RunSpec {
         let test = self.with(|base| Test { time_limit_ms: SHORT_LOAD_MS, nemesis: Vec::new(), pacing: None, ..base });
-        RunSpec { sql_cases, features: Vec::new(), ..test }
+        RunSpec { cases, features: Vec::new(), ..test }
     }
 
     /// Returns a copy with changes to its [`Test`].

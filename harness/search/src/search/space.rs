@@ -113,6 +113,12 @@ impl Space {
         !self.profile.features.is_empty()
     }
 
+    /// Returns the time for which a trial goes on after its load, if it needs the machine for itself.
+    pub(super) fn time_after_load(&self, test: &RunSpec) -> Option<Duration> {
+        let mut features = self.profile.features.iter().filter(|it| test.features.iter().any(|name| name == it.name));
+        features.find_map(|feature| feature.time_after_load)
+    }
+
     pub(super) fn chosen_length(&self) -> Option<Duration> {
         (!self.is_free("time_limit")).then(|| Duration::from_millis(self.usual.time_limit_ms))
     }

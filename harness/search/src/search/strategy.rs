@@ -40,6 +40,7 @@ pub(super) struct Running {
     pub start: Instant,
     pub is_simulated: bool,
     pub has_faults: bool,
+    pub needs_machine: bool,
     /// The wall time that the trial should take.
     pub expected: Duration,
     /// Known only at the end of a simulation.
@@ -74,7 +75,8 @@ impl Search<'_> {
             return self.checkpoint.costs.of(test, faults).wall;
         }
         let overhead = self.state.profile.as_ref().map(|it| it.overhead.0).unwrap_or_default();
-        Duration::from_millis(test.time_limit_ms) + overhead + self.vain_recovery(test)
+        let after_load = self.variants.time_after_load(test).unwrap_or_default();
+        Duration::from_millis(test.time_limit_ms) + overhead + after_load + self.vain_recovery(test)
     }
 
     /// Returns the cost of a trial as the choices of the search may see it.
@@ -193,6 +195,7 @@ impl Search<'_> {
             task,
             is_simulated: trial.test.deterministic,
             has_faults: !trial.faults.is_empty(),
+            needs_machine: self.variants.time_after_load(&trial.test).is_some(),
             start: Instant::now(),
             expected: self.cost(&trial),
             cpu: None,

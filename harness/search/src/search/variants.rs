@@ -1,7 +1,7 @@
 //! The variants of a system in a search. Each has its own settings, workloads and faults.
 
 use super::{Space, State};
-use crate::{exit::Failure, span::Span};
+use crate::{exit::Failure, span::Span, test::RunSpec};
 use std::time::Duration;
 
 const BUDGET_MIN: Duration = Duration::from_secs(5);
@@ -15,6 +15,11 @@ pub struct Variants {
 }
 
 impl Variants {
+    /// See [`Space::time_after_load`].
+    pub(super) fn time_after_load(&self, test: &RunSpec) -> Option<Duration> {
+        self.spaces.iter().find_map(|space| space.time_after_load(test))
+    }
+
     /// Returns the variant whose fail-over is measured.
     pub fn first(&self) -> &Space {
         self.spaces.iter().find(|space| space.measures_fail_over()).unwrap_or(&self.spaces[0])

@@ -14,7 +14,7 @@ const RECONNECT_PAUSE: Duration = Duration::from_millis(50);
 
 pub fn parse(texts: &[String]) -> Result<Vec<WrittenCase>, String> {
     let parse = |(number, text): (u32, &String)| {
-        WrittenCase::parse(text).map_err(|error| format!("case {number} of `sql_cases` cannot be read: {error}"))
+        WrittenCase::parse(text).map_err(|error| format!("case {number} of `cases` cannot be read: {error}"))
     };
     (1..).zip(texts).map(parse).collect()
 }

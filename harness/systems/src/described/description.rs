@@ -1,6 +1,7 @@
 //! The file that describes a system, as data.
 
 use super::{
+    brokers::{self, BrokerAccess},
     command::CommandLine,
     hook::{self, HookCommand},
     http::Api,
@@ -104,7 +105,7 @@ impl Description {
     }
 
     pub(super) fn has_leader_source(&self) -> bool {
-        self.node.leader.is_some() || self.client.offers("leader")
+        self.node.leader.is_some() || self.client.offers("leader") || matches!(self.client.access, Access::Brokers(_))
     }
 }
 
@@ -374,6 +375,7 @@ pub enum Access {
     /// The protocol of Redis, at this port.
     Redis(u16),
     Sql(Arc<SqlAccess>),
+    Brokers(Arc<BrokerAccess>),
 }
 
 #[derive(Clone, Copy, Debug, Deserialize)]
@@ -382,6 +384,7 @@ enum Protocol {
     Redis,
     Postgres,
     Mysql,
+    Kafka,
 }
 
 /// The fields of [`ClientDescription`] as the file contains them.
@@ -399,6 +402,7 @@ struct ClientTable {
     database: Option<String>,
     isolation: Option<Template>,
     subscribe: Option<Template>,
+    acks: Option<Template>,
 }
 
 impl ClientTable {
@@ -419,6 +423,14 @@ impl ClientTable {
         Ok(ClientDescription { access: Access::Sql(Arc::new(access)), operations: None, reuse: false })
     }
 
+    fn brokers(self) -> Result<ClientDescription, &'static str> {
+        if self.operations.is_some() || self.reuse {
+            return Err("a client that speaks the protocol of Kafka has no `operations` or `reuse`");
+        }
+        let access = BrokerAccess { port: self.port.unwrap_or(brokers::USUAL_PORT), acks: self.acks, adapter: self.command };
+        Ok(ClientDescription { access: Access::Brokers(Arc::new(access)), operations: None, reuse: false })
+    }
+
     fn has_sql_key(&self) -> bool {
         let has_login = self.user.is_some() || self.password.is_some() || self.database.is_some();
         has_login || self.isolation.is_some() || self.subscribe.is_some()
@@ -430,6 +442,8 @@ impl TryFrom<ClientTable> for ClientDescription {
 
     fn try_from(table: ClientTable) -> Result<ClientDescription, &'static str> {
         match table.protocol {
+            Some(Protocol::Kafka) if !table.has_sql_key() => return table.brokers(),
+            _ if table.acks.is_some() => return Err("`acks` needs the `protocol` kafka, and no key of SQL"),
             Some(Protocol::Postgres) => return table.sql(Dialect::Postgres),
             Some(Protocol::Mysql) => return table.sql(Dialect::Mysql),
             _ if table.has_sql_key() => {

@@ -32,7 +32,7 @@ impl Node {
                 let mut client = self.http_client(api, self.control_values(), &self.control_spec());
                 Some(Box::pin(async move { client.dump(Instant::now() + limit).await.map(of_answer).map_err(failed) }))
             }
-            Access::Redis(_) | Access::Sql(_) | Access::None => None,
+            Access::Redis(_) | Access::Sql(_) | Access::Brokers(_) | Access::None => None,
         }
     }
 }

@@ -20,6 +20,9 @@ impl Description {
         if matches!(self.client.access, Access::Sql(_)) && self.node.ready == Ready::Missing {
             self.node.ready = Ready::Sql;
         }
+        if let (Access::Brokers(access), Ready::Missing) = (&self.client.access, &self.node.ready) {
+            self.node.ready = Ready::Tcp(access.port);
+        }
         let needs_server =
             !matches!(self.client.access, Access::None) || self.node.ready != Ready::Missing || !self.roles.is_empty();
         self.has_server = needs_server || self.node.command != CommandLine::default();

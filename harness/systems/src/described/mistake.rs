@@ -76,6 +76,10 @@ impl Description {
         if let Access::Program(command) = &self.client.access {
             commands.push((["client", "command"], command));
         }
+        if let Access::Brokers(access) = &self.client.access {
+            self.check_acks(access)?;
+            commands.extend(access.adapter.iter().map(|command| (["client", "command"], command)));
+        }
         commands.into_iter().try_for_each(|(path, command)| self.check_command(&path, command))
     }
 

@@ -1,5 +1,6 @@
 //! Systems that their users describe in a file: how a node is started, when it is ready, and how clients reach it.
 
+mod brokers;
 mod command;
 #[doc(hidden)]
 pub mod databases;
@@ -102,10 +103,10 @@ impl DescribedSystem {
         }
     }
 
-    /// Lets the commands name installed programs, which need not be in the `PATH`.
-    pub(crate) fn with_programs(mut self, programs: &'static [Program]) -> DescribedSystem {
+    /// Lets the commands name installed programs, which need not be in the `PATH`, and folders that a test has to name.
+    pub(crate) fn with_programs(mut self, programs: &'static [Program], folders: &[&str]) -> DescribedSystem {
         self.spec.programs = programs;
-        self.spec.program_names = programs.iter().map(|program| program.name.to_owned()).collect();
+        self.spec.program_names = programs.iter().map(|it| it.name).chain(folders.iter().copied()).map(str::to_owned).collect();
         self
     }
 
@@ -167,6 +168,7 @@ impl DescribedSystem {
             (Some(command), _) => Some(LeaderSource::Command(command.clone())),
             (None, Access::Program(command)) => Some(LeaderSource::Client(command.clone())),
             (None, Access::Http(api)) => Some(LeaderSource::Http(Arc::clone(api))),
+            (None, Access::Brokers(_)) => node.brokers.clone().map(LeaderSource::Brokers),
             (None, Access::Redis(_) | Access::Sql(_) | Access::None) => None,
         }
     }
@@ -232,7 +234,7 @@ impl System for DescribedSystem {
             // All nodes use the same ports.
             ..sandboxed.starting_within(node.start_limit.or(of_images).map(|Span(limit)| limit))
         };
-        self.description.with_sql(profile, test)
+        self.with_brokers(self.description.with_sql(profile, test), test)
     }
 
     fn command(&self, test: &RunSpec, spec: &NodeSpec) -> Command {
@@ -264,6 +266,7 @@ impl System for DescribedSystem {
             questions: former.map(|former| former.questions.after_restart()).unwrap_or_default(),
             pace: start.description.schedule().map(Pace::new),
             database: self.database_for(test, spec, profile.start_limit),
+            brokers: self.brokers_for(test, spec, &start, profile.start_limit),
             has_load: test.has_clients(),
         };
         let mut nodes = lock(&self.nodes);
@@ -293,6 +296,7 @@ impl System for DescribedSystem {
             }
             Access::None => unreachable!("a system without a client offers no operation"),
             Access::Sql(_) => self.database().expect("clients use nodes that were started").client(spec),
+            Access::Brokers(_) => self.brokers().expect("clients use nodes that were started").client(&spec),
             Access::Redis(port) => {
                 let others = home.as_ref().map(|node| node.others(&spec)).unwrap_or_default();
                 let host_names = home.map(|node| node.host_names.clone()).unwrap_or_default();
@@ -305,6 +309,9 @@ impl System for DescribedSystem {
         let client = &self.description.client;
         if matches!(client.access, Access::Sql(_)) {
             return kind.data() == DataType::ListAppend;
+        }
+        if matches!(client.access, Access::Brokers(_)) {
+            return kind == OperationKind::Data(DataType::Log);
         }
         if kind == OperationKind::Rows {
             return matches!(client.access, Access::Program(_)) && client.offers(function) && client.offers(ROWS);
@@ -357,9 +364,9 @@ impl Startup for DescribedSystem {
     }
 
     fn prepare(&self, nodes: &[Endpoint]) -> BoxFuture<'static, io::Result<()>> {
-        let database = self.database();
-        // The database may need several attempts, and the command must not run again then.
-        let is_due = database.is_none() || self.awaits_setup.load(Relaxed);
+        let (database, brokers) = (self.database(), self.brokers());
+        // These may need several attempts, and the command must not run again then.
+        let is_due = database.is_none() && brokers.is_none() || self.awaits_setup.load(Relaxed);
         let command = self.description.cluster.setup.as_ref().filter(|_| is_due);
         let done =
             command.map(|command| run(self.node(|node| node.name == nodes[0].name), "setup", command, Vec::new()));
@@ -369,9 +376,10 @@ impl Startup for DescribedSystem {
                 done.await.map_err(|error| io::Error::new(io::ErrorKind::InvalidInput, error))?;
                 awaits_setup.store(false, Relaxed);
             }
-            match database {
-                Some(database) => database.prepare().await,
-                None => Ok(()),
+            match (database, brokers) {
+                (Some(database), _) => database.prepare().await,
+                (None, Some(brokers)) => brokers.prepare().await,
+                (None, None) => Ok(()),
             }
         })
     }
@@ -393,9 +401,11 @@ impl Startup for DescribedSystem {
 
 impl Operator for DescribedSystem {
     fn act(&self, action: &str, spec: &NodeSpec) -> BoxFuture<'static, io::Result<()>> {
-        match self.description.actions.get(action) {
-            Some(found) => run(self.node(|node| node.name == spec.name), action, &found.command, Vec::new()),
-            None => Box::pin(async { Err(io::ErrorKind::Unsupported.into()) }),
+        let (name, host) = (action.to_owned(), spec.control.ip());
+        match (self.description.actions.get(action), self.brokers()) {
+            (Some(found), _) => run(self.node(|node| node.name == spec.name), action, &found.command, Vec::new()),
+            (None, Some(brokers)) => Box::pin(async move { brokers.act(&name, host).await }),
+            (None, None) => Box::pin(async { Err(io::ErrorKind::Unsupported.into()) }),
         }
     }
 }
@@ -424,7 +434,10 @@ impl Inspector for DescribedSystem {
     }
 
     fn auditor(&self) -> Option<Arc<dyn Auditor>> {
-        Some(self.database()?)
+        match self.brokers() {
+            Some(brokers) => Some(brokers),
+            None => Some(self.database()?),
+        }
     }
 
     fn has_announced_stop(&self, rules: &LogRules, name: &str, last_output: &str) -> bool {

@@ -39,6 +39,7 @@ use tokio::{
     sync::Mutex,
     time::{Instant, sleep, timeout_at},
 };
+use whitewater_kafka::Brokers;
 use whitewater_sql::Database;
 
 /// The least and the longest pause before a command `ready` is repeated.
@@ -71,8 +72,9 @@ pub struct Node {
     pub questions: Questions,
     /// `None` if the check `ready` may run at any time.
     pub pace: Option<Pace>,
-    /// All nodes of a run share it.
+    /// All nodes of a run share these two.
     pub database: Option<Arc<Database>>,
+    pub brokers: Option<Arc<Brokers>>,
     /// Whether the workload consists of the requests of clients.
     pub has_load: bool,
 }
@@ -104,6 +106,7 @@ pub enum LeaderSource {
     Command(CommandLine),
     Client(CommandLine),
     Http(Arc<Api>),
+    Brokers(Arc<Brokers>),
 }
 
 /// Leaves out the check `ready` while the node names a leader, because that check needs a new connection.
@@ -175,6 +178,10 @@ impl Node {
             None => return Ok(NodeStatus::default()),
             Some(LeaderSource::Command(command)) => (timeout_at(deadline, self.run_leader(command)).await, "command"),
             Some(LeaderSource::Http(api)) => (timeout_at(deadline, self.ask_api(api, deadline)).await, "request"),
+            Some(LeaderSource::Brokers(brokers)) => {
+                let asked = async { Ok(brokers.leader(self.control.ip(), limit).await?.unwrap_or_default()) };
+                (timeout_at(deadline, asked).await, "request")
+            }
             Some(LeaderSource::Client(command)) => (timeout_at(deadline, self.ask_client(command)).await, "request"),
         };
         let late = |_| format!("the {what} `leader` took over {}, a fifth of `fail_over`", Span(limit));

@@ -22,6 +22,7 @@ pub(super) fn of(name: String, description: &Description) -> SystemSpec {
         other_roles: roles.iter().map(|(name, node)| (name.clone(), role(description, name, node))).collect(),
         actions: actions
             .map(|(name, it)| Action { name: name.clone(), target: it.target, role: it.role.clone() })
+            .chain(description.actions_of_brokers())
             .collect(),
         log_rules: description.logs.clone(),
         takes_long_numbers: description.cluster.long_numbers,
@@ -76,6 +77,6 @@ fn starts_unaided(description: &Description) -> bool {
     };
     let has_setup = cluster.setup.is_some()
         || cluster.setup_complete == Some(true)
-        || matches!(description.client.access, Access::Sql(_));
+        || matches!(description.client.access, Access::Sql(_) | Access::Brokers(_));
     *has_server && !has_setup && description.nodes().all(is_plain)
 }

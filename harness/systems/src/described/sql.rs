@@ -44,6 +44,7 @@ impl Description {
         if test.has_clients() {
             settings.shape(&mut profile.conventions, &test.features);
             profile.promise = Some(settings.dialect.promise(settings.isolation, has_one_server(test)));
+            profile.speaks_sql = true;
             profile.features = settings.features(test.nodes);
         }
         profile

@@ -20,8 +20,8 @@ pub struct Options {
     #[command(flatten)]
     #[serde(flatten, skip_deserializing)]
     pub base: TestOptions,
-    /// The forms of statements, the schema and the maintenance of a SQL database, separated by commas, or `none` [default: the
-    /// seed chooses a few]
+    /// The ways to use a SQL database or Kafka, such as forms of statements, separated by commas, or `none` [default: the seed
+    /// chooses a few]
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     #[serde(deserialize_with = "base::name_list")]
     pub features: Option<Vec<String>>,
@@ -30,10 +30,13 @@ pub struct Options {
     pub transactions: Option<PathBuf>,
     // Only a saved test has them.
     #[arg(skip)]
+    pub cases: Option<Vec<String>>,
+    // The same, in the saved tests of earlier versions.
+    #[arg(skip)]
     pub sql_cases: Option<Vec<String>>,
 }
 
-for_all_settings! { Options with base: features transactions sql_cases }
+for_all_settings! { Options with base: features transactions cases sql_cases }
 
 impl Options {
     /// Leaves out all options that [`TestOptions`] lacks. To change those of a user, use [`Options::with`].

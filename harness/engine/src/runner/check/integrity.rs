@@ -8,7 +8,6 @@ use crate::{
     system::{Audit, Auditor, Damage, Excuse},
     test::Test,
     verdict::{Gap, INTEGRITY, Identity, Judged, Origin, Topic, Weight},
-    words::plural,
 };
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -59,13 +58,7 @@ pub(super) fn judge(audit: &Audit, test: &Test, faults: &[Fault], gaps: &mut Vec
     let (excused, counted): (Vec<_>, Vec<_>) = audit.damage.iter().partition(|it| is_excused(it, test, faults));
     gaps.extend(audit.gaps.clone());
     gaps.extend(excused.first().map(|damage| Gap::skipped(Topic::ExcusedDamage, &format!(": {}", damage.summary))));
-    let summary = || {
-        let audits = format!("{} of the table and its indexes", plural(audit.audits, "audit", "audits"));
-        match audit.cases {
-            0 => format!("{audits} found no violation"),
-            cases => format!("{} and {audits} found no violation", plural(cases, "interleaving", "interleavings")),
-        }
-    };
+    let summary = || format!("{} found no violation", audit.examined);
     let judged = Judged::of(counted.into_iter().map(accusation).collect(), [("audits", audit.audits)], summary);
     Judged { result: judged.result.not_judged_unless(audit.audits > 0, "no audit has ended"), ..judged }
 }

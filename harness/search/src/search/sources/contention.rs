@@ -21,7 +21,7 @@ pub(super) struct Contention;
 impl Source for Contention {
     fn propose(&mut self, draw: &mut Draw<'_>, _: &mut Corpus) -> Result<Option<Trial>, String> {
         let space = draw.space;
-        if !space.has_features() {
+        if !space.profile.speaks_sql {
             return Ok(None);
         }
         let length = (draw.profile.overhead.0 * STARTS).min(draw.left / PARTS_MIN).clamp(LENGTH_MIN, LENGTH_MAX);

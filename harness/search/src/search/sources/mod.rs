@@ -19,6 +19,7 @@ mod plain_faults;
 mod races;
 mod random;
 mod scenarios;
+mod small_cases;
 
 pub(super) use crash_points::{AFTERWARDS, MARGIN, Order};
 
@@ -55,6 +56,8 @@ pub(super) const SOURCES: &[Entry] = &[
     Entry::of::<contention::Contention>("contention", 64, 1, 64),
     // Its trials send one statement at a time, so beside those of `contention`, each gets a small share of the CPUs.
     Entry::of::<interleavings::Interleavings>("interleavings", 256, 1, 256),
+    // Its trials have the machine for themselves, so it gets a third of the time beside the sources of a real cluster.
+    Entry::of::<small_cases::SmallCases>("small-cases", 24, 1, 24),
 ];
 /// The factor for the weight of a source that has untried targets.
 const UNTRIED_FACTOR: u32 = 3;

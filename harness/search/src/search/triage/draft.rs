@@ -57,7 +57,7 @@ impl Draft {
     }
 
     pub(super) fn is_stored_case(&self) -> bool {
-        !self.test.sql_cases.is_empty()
+        !self.test.cases.is_empty()
     }
 
     /// Only the first round has a first start, and none can follow a node that stays down until the checks.

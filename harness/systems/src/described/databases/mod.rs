@@ -1,4 +1,4 @@
-//! The built-in SQL databases. Each is a system file, which users may copy and change.
+//! The built-in systems that are system files, which users may copy and change.
 
 use crate::{
     described::{DescribedSystem, Description},
@@ -9,6 +9,8 @@ pub struct BuiltInFile {
     pub name: &'static str,
     pub text: &'static str,
     programs: &'static [Program],
+    /// The words of its commands that `--binary` replaces with folders.
+    folders: &'static [&'static str],
 }
 
 pub const FILES: &[BuiltInFile] = &[
@@ -16,11 +18,19 @@ pub const FILES: &[BuiltInFile] = &[
         name: "postgres",
         text: include_str!("postgres.toml"),
         programs: &[Program { name: "postgres", package: "postgresql" }],
+        folders: &[],
     },
     BuiltInFile {
         name: "mysql",
         text: include_str!("mysql.toml"),
         programs: &[Program { name: "mysqld", package: "mariadb-server" }],
+        folders: &[],
+    },
+    BuiltInFile {
+        name: "kafka",
+        text: include_str!("kafka.toml"),
+        programs: &[Program { name: "java", package: "default-jre-headless" }],
+        folders: &["kafka"],
     },
 ];
 
@@ -31,6 +41,6 @@ impl BuiltInFile {
 
     /// `description` is the parsed text.
     pub fn system(&self, description: Description) -> DescribedSystem {
-        DescribedSystem::new(self.name, description, "/").with_programs(self.programs)
+        DescribedSystem::new(self.name, description, "/").with_programs(self.programs, self.folders)
     }
 }

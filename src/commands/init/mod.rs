@@ -1,5 +1,13 @@
 //! `whitewater init`: writes one of the examples under `examples/`, to start from.
 
+macro_rules! text {
+    ($path:literal) => {
+        include_str!(concat!("../../../examples/", $path))
+    };
+}
+
+mod libraries;
+
 use super::print;
 use crate::{Failure, exit::Exit};
 use std::{
@@ -15,25 +23,31 @@ use whitewater_plan::{registry::SYSTEMS, start_command};
 /// Options of `init`.
 #[derive(Debug, clap::Args)]
 pub struct InitOptions {
-    /// The example: postgres, mongodb, rabbitmq, pysyncobj, galera, hashicorp-raft, sqlite, worker, compose or s3. Any other single word is the folder for the small
+    /// The example: postgres, mongodb, rabbitmq, pysyncobj, galera, hashicorp-raft, sqlite, worker, compose, s3 or kafka. Any other single word is the folder for the small
     /// example mykv, which is the default
     #[arg(value_name = "NAME")]
     pub name: Option<PathBuf>,
     /// Where to write the files [default: .]
     #[arg(value_name = "DIR")]
     pub folder: Option<PathBuf>,
-    /// The language of mykv's client [default: python]
-    #[arg(long, value_name = "LANGUAGE")]
-    pub client: Option<Language>,
+    /// The language of mykv's client (python, go, rust or node), or the client library for kafka [default: python, or java]
+    #[arg(long, value_name = "NAME")]
+    pub client: Option<ClientName>,
 }
 
-/// The languages in which mykv has a client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
-pub enum Language {
+pub enum ClientName {
     Python,
     Go,
     Rust,
     Node,
+    Java,
+    Librdkafka,
+    KafkaPython,
+    Aiokafka,
+    FranzGo,
+    Sarama,
+    Kafkajs,
 }
 
 #[derive(Clone, Copy)]
@@ -67,18 +81,12 @@ struct Example {
     test: &'static str,
 }
 
-/// A client of mykv.
+/// A client of mykv, or an adapter for Kafka.
 struct Client {
     /// The first words of its command in the system file.
     command: &'static str,
     files: &'static [File],
     build: Option<Preparation>,
-}
-
-macro_rules! text {
-    ($path:literal) => {
-        include_str!(concat!("../../examples/", $path))
-    };
 }
 
 const fn client(path: &'static str, text: &'static str) -> File {
@@ -255,6 +263,7 @@ const REAL_SYSTEMS: &[Example] = &[
         ],
         preparation: Some(Preparation::Command("micromamba create -y -p ./env -c conda-forge minio-server boto3")),
     },
+    libraries::EXAMPLE,
 ];
 
 /// The client that `examples/mykv/mykv.toml` names.
@@ -286,14 +295,27 @@ const NODE: Client = Client {
     build: None,
 };
 
-impl Language {
-    fn client(self) -> &'static Client {
-        match self {
-            Language::Python => &PYTHON,
-            Language::Go => &GO,
-            Language::Rust => &RUST,
-            Language::Node => &NODE,
-        }
+impl Example {
+    /// Returns the text of its system file, and the client that this names.
+    fn with_client(&self, chosen: Option<ClientName>) -> Result<(String, Option<&'static Client>), Failure> {
+        let name = self.name;
+        let found = match (name == MYKV.name, chosen) {
+            (true, _) => match chosen.unwrap_or(ClientName::Python) {
+                ClientName::Python => Some(&PYTHON),
+                ClientName::Go => Some(&GO),
+                ClientName::Rust => Some(&RUST),
+                ClientName::Node => Some(&NODE),
+                _ => None,
+            }
+            .map(|client| (self.system.replace(PYTHON.command, client.command), client)),
+            _ if name == libraries::EXAMPLE.name => libraries::with_adapter(chosen.unwrap_or(ClientName::Java)),
+            (false, None) => return Ok((self.system.to_owned(), None)),
+            (false, Some(_)) => {
+                return Err(Failure::bad_input(format!("--client is only for mykv and kafka, and not for {name}")));
+            }
+        };
+        let wrong = "--client is python, go, rust or node for mykv, and any other value for kafka";
+        found.map(|(system, client)| (system, Some(client))).ok_or_else(|| Failure::bad_input(wrong.to_owned()))
     }
 }
 
@@ -355,16 +377,10 @@ pub fn run(options: &InitOptions) -> Result<Exit, Failure> {
     let (example, folder) = options.choice()?;
     let name = example.name;
     let is_small = name == MYKV.name;
-    let (system, client_files, preparation) = match options.client {
-        language if is_small => {
-            let client = language.unwrap_or(Language::Python).client();
-            (example.system.replace(PYTHON.command, client.command), client.files, client.build)
-        }
-        None => (example.system.to_owned(), &[][..], example.preparation),
-        Some(_) => {
-            return Err(Failure::bad_input(format!("--client is only for mykv, and not for {name}")));
-        }
-    };
+    let (system, client) = example.with_client(options.client)?;
+    let client_files = client.map_or(&[][..], |client| client.files);
+    let preparations = example.preparation.into_iter().chain(client.and_then(|client| client.build));
+    let preparation = Vec::from_iter(preparations.map(|step| step.line(folder))).join("\n");
     let system_path = folder.join(example.system_name);
     let mut files = vec![(system_path.clone(), system.as_str(), "describes the system")];
     files
@@ -398,7 +414,7 @@ pub fn run(options: &InitOptions) -> Result<Exit, Failure> {
     };
     let command = |name: &str| format!("{} {name} --system {}", start_command(), quote(&system_path));
     let steps = [
-        preparation.map(|preparation| (prepare, preparation.line(folder))),
+        (!preparation.is_empty()).then_some((prepare, preparation)),
         Some(("try the description", command("doctor"))),
         Some((test, command(example.test))),
     ];

@@ -1,0 +1,425 @@
+//! One run of a case: the state that its scenario, its clients and their proxies share.
+
+use super::{
+    alarm::{self, Alarm, Goal, Symptom},
+    case::{Case, Scenario},
+    fault::{Phase, Place},
+    history::{History, OperationId, key},
+    proxy::Proxy,
+    scenario,
+    trace::{Importance, Trace},
+    traffic::Traffic,
+};
+use crate::{
+    adapter::{Ability, Adapter, Broken},
+    admin::{
+        ALL_REPLICAS, Admin, Error, Partition, Target, batch,
+        message::{DeleteTopic, Fetch, InitProducerId, Produce},
+    },
+    load::pairs,
+    servers::{Route, Servers},
+};
+use serde::de::IgnoredAny;
+use serde_json::{Map, Value, json};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    net::Ipv4Addr,
+    sync::{Arc, Mutex, MutexGuard},
+    time::Duration,
+};
+use tokio::{
+    sync::watch,
+    task::JoinSet,
+    time::{Instant, sleep, timeout},
+};
+use whitewater_model::{
+    history::{Event, Outcome, ProcessId},
+    lock,
+};
+
+/// The topics of a case, as its history names them.
+pub const INPUT: &str = "in";
+pub const OUTPUT: &str = "out";
+pub const PARTITIONS: i32 = 2;
+/// The auditor appends it to each partition. A read that reaches it has all earlier records, whoever the leader is by then.
+const LAST_VALUE: &str = "end";
+const PAUSE: Duration = Duration::from_millis(100);
+/// The time that the clients of a case get to close after its end.
+const CLOSE_LIMIT: Duration = Duration::from_secs(15);
+
+/// All that a case needs from the run.
+#[derive(Clone)]
+pub struct Setting {
+    pub servers: Arc<Servers>,
+    pub adapter: Arc<Adapter>,
+    pub abilities: Arc<BTreeSet<Ability>>,
+    /// The time without progress after the end of the fault, after which the case stops.
+    pub patience: Duration,
+    /// The time for which the auditor repeats a request.
+    pub audit_patience: Duration,
+}
+
+/// The reason why a scenario ends early.
+pub enum Stop {
+    Alarm(Alarm),
+    /// The case proves nothing about the library.
+    Spoiled(String),
+}
+
+impl From<Error> for Stop {
+    fn from(error: Error) -> Stop {
+        Stop::Spoiled(format!("a request of the auditor has failed: {error}"))
+    }
+}
+
+impl From<Broken> for Stop {
+    fn from(broken: Broken) -> Stop {
+        match broken {
+            Broken::Ended(last_line) => Stop::Alarm(Alarm::new(Symptom::Crash, last_line)),
+            Broken::Protocol(_) => Stop::Spoiled(broken.to_string()),
+        }
+    }
+}
+
+#[derive(Clone)]
+pub struct Report {
+    /// It has no fault if that has hit no request.
+    pub case: Case,
+    pub has_missed: bool,
+    /// At most one violation, and then at most one alarm that depends on time.
+    pub alarms: Vec<Alarm>,
+    /// The reason why it was not judged in full.
+    pub doubt: Option<String>,
+    pub last_places: Vec<Place>,
+    pub trace: Trace,
+    pub events: Vec<Event>,
+    /// Whether a client could not be closed, and may still use the CPU.
+    pub has_left_client: bool,
+}
+
+/// A request that a proxy holds back.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+enum Late {
+    #[default]
+    None,
+    Waiting {
+        steps: u8,
+    },
+    Arriving,
+}
+
+/// Its drop says that the broker has got the late request.
+pub struct Delivery<'a>(&'a Scene);
+
+impl Drop for Delivery<'_> {
+    fn drop(&mut self) {
+        self.0.late.send_replace(Late::None);
+    }
+}
+
+#[derive(Default)]
+struct State {
+    alarm: Option<Alarm>,
+    doubt: Option<String>,
+    last_error: String,
+    last_value: u64,
+    transactional_ids: BTreeSet<String>,
+    /// The clients that the adapter has, by their names.
+    open: BTreeMap<String, Arc<Proxy>>,
+}
+
+pub struct Scene {
+    pub case: Case,
+    /// The start of the names of its topics, its group and its clients.
+    pub name: String,
+    /// The address of its proxies. A client that has outlived another case cannot reach them by chance.
+    pub host: Ipv4Addr,
+    pub servers: Arc<Servers>,
+    pub setting: Setting,
+    start: Instant,
+    traffic: Mutex<Traffic>,
+    trace: Mutex<Trace>,
+    history: Mutex<History>,
+    late: watch::Sender<Late>,
+    state: Mutex<State>,
+    /// `None` after the end, because each task holds the scene.
+    tasks: Mutex<Option<JoinSet<()>>>,
+}
+
+/// Ends the tasks of a scene, also if its future is dropped.
+struct Running(Arc<Scene>);
+
+impl Drop for Running {
+    fn drop(&mut self) {
+        let (tasks, clients) = (lock(&self.0.tasks).take(), std::mem::take(&mut lock(&self.0.state).open));
+        drop((tasks, clients));
+    }
+}
+
+/// `number` tells it from all other runs of cases on this cluster.
+pub async fn run(case: Case, number: u32, setting: Setting) -> Report {
+    let (trace, history, late, state) = Default::default();
+    let Running(scene) = &Running(Arc::new(Scene {
+        name: format!("c{number}"),
+        host: Ipv4Addr::from_bits(Ipv4Addr::new(127, 1, 0, 0).to_bits() + number),
+        servers: Arc::clone(&setting.servers),
+        start: Instant::now(),
+        traffic: Mutex::new(Traffic::new(case.fault.clone())),
+        tasks: Mutex::new(Some(JoinSet::new())),
+        case,
+        setting,
+        trace,
+        history,
+        late,
+        state,
+    }));
+    let mut admin = scene.admin();
+    if let Err(stop) = scene.create_topics(&mut admin).await {
+        scene.note(stop);
+        return scene.report(Vec::new(), false);
+    }
+    if let Err(stop) = scenario::play(scene).await {
+        scene.note(stop);
+    }
+    let last_places = scene.traffic().last_places();
+    scene.release().await;
+    let (has_closed, audited) = tokio::join!(scene.close_clients(), scene.audit(&mut admin));
+    audited.unwrap_or_else(|stop| scene.note(stop));
+    for topic in scene.topics() {
+        // A topic that stays only costs the broker some memory.
+        let _ = admin.ask_once(&Target::Any, &DeleteTopic(&scene.topic(topic)), CLOSE_LIMIT).await;
+    }
+    scene.report(last_places, !has_closed)
+}
+
+impl Scene {
+    pub fn now(&self) -> Duration {
+        self.start.elapsed()
+    }
+
+    pub fn has(&self, ability: Ability) -> bool {
+        self.setting.abilities.contains(&ability)
+    }
+
+    pub fn admin(&self) -> Admin {
+        Admin::new(&self.servers, Route::Control, 0, self.setting.audit_patience)
+    }
+
+    pub fn traffic(&self) -> MutexGuard<'_, Traffic> {
+        lock(&self.traffic)
+    }
+
+    pub fn history(&self) -> MutexGuard<'_, History> {
+        lock(&self.history)
+    }
+
+    pub fn trace(&self, client: &str, importance: Importance, text: String) {
+        lock(&self.trace).add(self.now(), client, importance, text);
+    }
+
+    pub fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
+        if let Some(tasks) = &mut *lock(&self.tasks) {
+            while tasks.try_join_next().is_some() {}
+            tasks.spawn(task);
+        }
+    }
+
+    pub fn begin(&self, process: ProcessId, f: &'static str, steps: Vec<Value>) -> OperationId {
+        self.history().begin(self.now(), process, f, steps)
+    }
+
+    pub fn end(&self, operation: OperationId, outcome: Outcome) {
+        self.history().end(self.now(), operation, outcome);
+    }
+
+    /// Ends an operation that has succeeded with these steps.
+    pub fn complete(&self, operation: OperationId, steps: Vec<Value>) {
+        *self.history().steps(operation) = steps;
+        self.end(operation, Outcome::Ok);
+    }
+
+    pub fn enter(&self, phase: Phase) {
+        self.traffic().phase = phase;
+    }
+
+    /// Returns a value that no other record of the case has.
+    pub fn new_value(&self) -> u64 {
+        let mut state = lock(&self.state);
+        state.last_value += 1;
+        state.last_value
+    }
+
+    /// Returns the name that a topic has at the broker.
+    pub fn topic(&self, topic: &str) -> String {
+        format!("{}-{topic}", self.name)
+    }
+
+    pub fn partition(&self, topic: &str, index: i32) -> Partition {
+        Partition::new(&self.topic(topic), index)
+    }
+
+    fn topics(&self) -> &'static [&'static str] {
+        match self.case.scenario {
+            Scenario::Produce | Scenario::Transact => &[OUTPUT],
+            Scenario::Read | Scenario::Consume => &[INPUT],
+            Scenario::Copy => &[INPUT, OUTPUT],
+        }
+    }
+
+    pub fn add_client(&self, name: &str, proxy: &Arc<Proxy>, transactional_id: Option<&str>) {
+        let mut state = lock(&self.state);
+        state.open.insert(name.to_owned(), Arc::clone(proxy));
+        state.transactional_ids.extend(transactional_id.map(str::to_owned));
+    }
+
+    pub fn forget_client(&self, name: &str) {
+        lock(&self.state).open.remove(name);
+    }
+
+    pub fn note_error(&self, text: &str) {
+        text.clone_into(&mut lock(&self.state).last_error);
+    }
+
+    /// Returns an alarm with the last error of the library.
+    pub fn alarm(&self, symptom: Symptom) -> Alarm {
+        Alarm::new(symptom, lock(&self.state).last_error.clone())
+    }
+
+    /// Keeps the first alarm, because later ones may be its consequences.
+    pub fn note(&self, stop: Stop) {
+        let mut state = lock(&self.state);
+        match stop {
+            Stop::Alarm(alarm) => _ = state.alarm.get_or_insert(alarm),
+            Stop::Spoiled(reason) => _ = state.doubt.get_or_insert(reason),
+        }
+    }
+
+    pub fn spoil(&self, reason: String) {
+        self.note(Stop::Spoiled(reason));
+    }
+
+    /// Returns the time that is left of a wait which has begun at `since`.
+    pub fn patience_left(&self, since: Duration) -> Duration {
+        (since.max(self.traffic().calm_from()) + self.setting.patience).saturating_sub(self.now())
+    }
+
+    /// Pauses before the next try for a goal, or gives up.
+    pub async fn wait_for(&self, goal: Goal, since: Duration) -> Result<(), Stop> {
+        if self.patience_left(since).is_zero() {
+            return Err(Stop::Alarm(self.alarm(Symptom::Stall(goal))));
+        }
+        sleep(PAUSE.max((self.now() - since) / 20)).await;
+        Ok(())
+    }
+
+    pub fn hold_request(&self, steps: u8) {
+        self.late.send_replace(Late::Waiting { steps });
+    }
+
+    pub fn holds_request(&self) -> bool {
+        *self.late.borrow() != Late::None
+    }
+
+    pub async fn await_release(&self) -> Delivery<'_> {
+        let _has_sender = self.late.subscribe().wait_for(|late| *late == Late::Arriving).await.is_ok();
+        Delivery(self)
+    }
+
+    /// Marks a place in a scenario at which a late request may arrive.
+    pub async fn step(&self) {
+        let late = *self.late.borrow();
+        match late {
+            Late::Waiting { steps: steps @ 2.. } => self.hold_request(steps - 1),
+            _ => self.release().await,
+        }
+    }
+
+    /// Lets a late request arrive now.
+    pub async fn release(&self) {
+        if self.holds_request() {
+            self.late.send_replace(Late::Arriving);
+            let mut late = self.late.subscribe();
+            let _may_be_lost = timeout(CLOSE_LIMIT, async { late.wait_for(|it| *it == Late::None).await.is_ok() }).await;
+        }
+    }
+
+    async fn create_topics(&self, admin: &mut Admin) -> Result<(), Stop> {
+        for topic in self.topics() {
+            admin.create_topic(&self.topic(topic), PARTITIONS).await?;
+        }
+        Ok(())
+    }
+
+    /// Closes the clients that the scenario has left, which reach no broker any more. Returns whether all are closed.
+    async fn close_clients(&self) -> bool {
+        let open = std::mem::take(&mut lock(&self.state).open);
+        let mut closing = JoinSet::new();
+        for (name, proxy) in open {
+            proxy.remove_client();
+            let adapter = Arc::clone(&self.setting.adapter);
+            closing.spawn(async move { drop(adapter.call::<IgnoredAny>(&name, "close", json!({})).await) });
+        }
+        timeout(CLOSE_LIMIT, closing.join_all()).await.is_ok()
+    }
+
+    /// Ends all transactions, and reads the committed records of each partition.
+    async fn audit(&self, admin: &mut Admin) -> Result<(), Stop> {
+        let transactional_ids = lock(&self.state).transactional_ids.clone();
+        for id in &transactional_ids {
+            admin.ask(&Target::transaction(id), &InitProducerId(id)).await?;
+        }
+        let mut ends = Vec::new();
+        for (topic, index) in self.topics().iter().flat_map(|topic| (0..PARTITIONS).map(move |index| (*topic, index))) {
+            ends.push((topic, index, self.end_partition(admin, &self.partition(topic, index)).await?));
+        }
+        let process = self.history().new_process();
+        let (operation, mut logs) = (self.begin(process, "audit", Vec::new()), Map::new());
+        for (topic, index, end) in ends {
+            let partition = self.partition(topic, index);
+            let batches = admin.read(&Target::Leader(partition.clone()), &partition, end).await?;
+            if batches.last().is_none_or(|last| last.end < end) {
+                return Err(Stop::Spoiled("the auditor has not reached its own last record".to_owned()));
+            }
+            let mut records = batch::committed(batches);
+            records.retain(|record| record.value != LAST_VALUE);
+            logs.insert(key(topic, index), pairs(&records));
+        }
+        self.complete(operation, vec![json!(["audit", logs])]);
+        Ok(())
+    }
+
+    /// Returns an offset below which a partition has all its records and markers.
+    async fn end_partition(&self, admin: &mut Admin, partition: &Partition) -> Result<i64, Stop> {
+        let (leader, since) = (&Target::Leader(partition.clone()), self.now());
+        let offset = admin.ask(leader, &Produce::plain(partition, &[LAST_VALUE.to_owned()], ALL_REPLICAS)).await?;
+        loop {
+            let fetched = admin.ask(leader, &Fetch { partition, offset, is_of_replica: false }).await?;
+            if fetched.stable_end > offset {
+                return Ok(fetched.high_watermark);
+            }
+            self.wait_for(Goal::EndOfTransactions, since).await?;
+        }
+    }
+
+    fn report(&self, last_places: Vec<Place>, has_left_client: bool) -> Report {
+        let (traffic, mut state) = (self.traffic(), lock(&self.state));
+        let is_eager = self.case.commits_automatically() && self.case.assignor().is_none();
+        let is_clean = is_eager && self.has(Ability::Handover) && traffic.is_unharmed() && !traffic.has_refused_commit;
+        let judged = alarm::judge(&self.history(), &self.setting.abilities, is_clean);
+        let mut alarms = Vec::from_iter(judged.alarm.into_iter().chain(state.alarm.take()));
+        alarms.dedup_by_key(|alarm| alarm.symptom.depends_on_time());
+        // A failure of the proxy or of the auditor may have stalled the library.
+        alarms.retain(|alarm| state.doubt.is_none() || !alarm.symptom.depends_on_time());
+        let fault = self.case.fault.clone().filter(|_| traffic.harm().is_some());
+        Report {
+            has_missed: fault != self.case.fault,
+            case: Case { fault, ..self.case.clone() },
+            alarms,
+            doubt: state.doubt.take().or(judged.doubt),
+            last_places,
+            trace: std::mem::take(&mut lock(&self.trace)),
+            events: judged.events,
+            has_left_client,
+        }
+    }
+}
