@@ -146,12 +146,11 @@ class Librdkafka(Client):
 
     def close(self, _: Fields) -> Fields:
         producer, self.producer = self.producer, None
-        if producer is not None:
-            producer.purge()
-            producer.poll(0)
         consumer, self.consumer = self.consumer, None
         if consumer is not None:
             consumer.close()
+        if producer is not None:
+            producer.purge()
         return self.take_steps()
 
 

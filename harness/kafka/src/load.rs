@@ -89,7 +89,7 @@ impl LoadClient {
     }
 
     async fn poll(&mut self, partition: &Partition, offset: i64, limit: Duration) -> Result<Vec<Record>, Error> {
-        let request = Fetch { partition, offset, is_of_replica: false };
+        let request = Fetch { partition, offset };
         let fetched = self.admin.ask_once(&Target::Leader(partition.clone()), &request, limit).await?;
         let mut records = batch::committed(fetched.batches);
         records.retain(|record| record.offset >= offset);

@@ -73,7 +73,7 @@ async fn compare(admin: &mut Admin, partition: &Partition) -> Result<Comparison,
     let layout = admin.ask(&Target::Any, &Metadata(Some(&partition.topic))).await?;
     let placement = layout.partitions.get(&partition.index).ok_or(Error::Code(Code::UNKNOWN_TOPIC))?;
     let leader = &Target::Leader(partition.clone());
-    let end = admin.ask(leader, &Fetch { partition, offset: 0, is_of_replica: false }).await?.high_watermark;
+    let end = admin.ask(leader, &Fetch { partition, offset: 0 }).await?.high_watermark;
     let original = admin.read(leader, partition, end).await?;
     let mut result = Comparison::Same;
     for replica in placement.replicas.iter().filter(|replica| **replica != placement.leader) {

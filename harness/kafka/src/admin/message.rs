@@ -186,12 +186,10 @@ impl Message for Produce<'_> {
     }
 }
 
-/// Reads committed and other records, without waiting for new ones.
+/// Reads committed and other records, without waiting for new ones. A follower answers from its own copy.
 pub struct Fetch<'a> {
     pub partition: &'a Partition,
     pub offset: i64,
-    /// Whether a follower has to answer from its own copy.
-    pub is_of_replica: bool,
 }
 
 pub struct Fetched {
@@ -204,15 +202,15 @@ pub struct Fetched {
 impl Message for Fetch<'_> {
     const NAME: &'static str = "Fetch";
     const KEY: i16 = 1;
-    const VERSION: i16 = 10;
+    const VERSION: i16 = 11;
     type Response = Fetched;
 
     fn write(&self, body: &mut Writer) {
-        let (consumer, debugging_consumer, no_wait, uncommitted, unknown) = (-1, -2, 0, 0, -1);
-        body.int(if self.is_of_replica { debugging_consumer } else { consumer }).int(no_wait).int(1).int(FETCH_BYTES);
+        let (consumer, no_wait, uncommitted, unknown) = (-1, 0, 0, -1);
+        body.int(consumer).int(no_wait).int(1).int(FETCH_BYTES);
         let _no_session = body.raw(&[uncommitted]).int(0).int(-1);
         name_partition(body, self.partition).int(unknown).long(self.offset).long(unknown.into()).int(FETCH_BYTES);
-        let _forgotten_topics = body.count(0);
+        let _no_forgotten_topics_or_rack = body.count(0).string(b"");
     }
 
     fn read(body: &mut Reader<'_>) -> Read<Fetched> {
@@ -220,7 +218,7 @@ impl Message for Fetch<'_> {
             let _session = body.int()?;
             unless_error(in_partition(body)?, |body| {
                 let (high_watermark, stable_end, _start) = (body.long()?, body.long()?, body.long()?);
-                let _aborted = list(body, |it| it.take(16).map(drop))?;
+                let (_aborted, _preferred_replica) = (list(body, |it| it.take(16).map(drop))?, body.int()?);
                 let size = body.count()?;
                 Some(Ok(Fetched { high_watermark, stable_end, batches: batch::decode(body.take(size)?)? }))
             })

@@ -162,7 +162,7 @@ impl Admin {
         self.ask(&Target::Any, &CreateTopic { name, partitions, replicas }).await?;
         for index in 0..partitions {
             let partition = &Partition::new(name, index);
-            self.ask(&Target::Leader(partition.clone()), &Fetch { partition, offset: 0, is_of_replica: false }).await?;
+            self.ask(&Target::Leader(partition.clone()), &Fetch { partition, offset: 0 }).await?;
         }
         Ok(())
     }
@@ -171,8 +171,7 @@ impl Admin {
     pub async fn read(&mut self, target: &Target, partition: &Partition, end: i64) -> Result<Vec<Batch>, Error> {
         let (mut batches, mut offset) = (Vec::new(), 0);
         while offset < end {
-            let is_of_replica = matches!(target, Target::At(_));
-            let fetched = self.ask(target, &Fetch { partition, offset, is_of_replica }).await?;
+            let fetched = self.ask(target, &Fetch { partition, offset }).await?;
             let before = offset;
             for batch in fetched.batches {
                 if (offset + 1..).contains(&batch.end) && offset < end {

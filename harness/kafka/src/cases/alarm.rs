@@ -55,6 +55,17 @@ impl Symptom {
         !matches!(self, Symptom::Violation(_))
     }
 
+    /// Returns whether a client has stopped working.
+    pub fn is_standstill(self) -> bool {
+        matches!(self, Symptom::Stall(_) | Symptom::Hang(_) | Symptom::GaveUp | Symptom::Crash)
+    }
+
+    /// A member that goes back also copies a record twice, and only its listener lets the checker see the first.
+    pub fn is_like(self, other: Symptom) -> bool {
+        let repeats = [Property::RepeatedMessage, Property::CopiedTwice].map(|it| Symptom::Violation(it.name()));
+        self == other || repeats.contains(&self) && repeats.contains(&other)
+    }
+
     /// Results and accept files store this name.
     pub fn property(self) -> &'static str {
         match self {

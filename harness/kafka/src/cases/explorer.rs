@@ -193,7 +193,7 @@ impl Explorer {
         if case.fault.is_some() {
             return;
         }
-        if report.alarms.is_empty() && report.doubt.is_none() {
+        if report.doubt.is_none() && !report.alarms.iter().any(|alarm| alarm.symptom.is_standstill()) {
             tally.failed_controls.remove(&case);
             plan.extend(&case, &report.last_places);
         } else {
@@ -227,12 +227,10 @@ impl Explorer {
         }
     }
 
-    /// A failure counts if one of the smallest cases of its group shows it again.
+    /// A failure counts if a case of its group shows it again.
     async fn repeat_suspects(&mut self) -> Result<(), String> {
-        let smallest = |group: &super::finding::Group| {
-            Vec::from_iter(group.members().iter().cycle().take(COPIES).map(|failed| failed.case.clone()))
-        };
-        let groups = Vec::from_iter(lock(&self.tally).suspects.iter().take(REPEATS_MAX).map(smallest));
+        lock(&self.tally).explain_suspects();
+        let groups = Vec::from_iter(lock(&self.tally).suspects.iter().take(REPEATS_MAX).map(|it| it.sample(COPIES)));
         for (group, reports) in self.run_alone(&groups).await?.into_iter().enumerate() {
             let mut tally = lock(&self.tally);
             let is_same = |report: &Report, alarm: &Alarm| {

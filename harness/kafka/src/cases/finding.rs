@@ -1,7 +1,7 @@
 //! Gathers the failed cases of one bug, and writes the smallest one down.
 
 use super::{
-    alarm::{Alarm, Symptom},
+    alarm::Alarm,
     case::Case,
     scene::Report,
 };
@@ -26,26 +26,34 @@ pub struct Failed {
 }
 
 impl Failed {
-    /// Two failures are taken for one bug if they differ in only one of the request, the harm and the symptom, or if one needs no
-    /// fault for the same symptom. Stalls with the same last error are one bug, too.
+    /// Returns whether both have one harm at one kind of request.
+    pub fn has_fault_of(&self, other: &Failed) -> bool {
+        let faults = self.case.fault.as_ref().zip(other.case.fault.as_ref());
+        faults.is_some_and(|(one, other)| one.place.api() == other.place.api() && one.harm.kind() == other.harm.kind())
+    }
+
+    /// Two failures are taken for one bug if they have one fault, one last error, or one symptom at one kind of request. A
+    /// failure without a fault also stands for the same one with a fault, unless a busy machine is a likely cause.
     fn is_like(&self, other: &Failed) -> bool {
-        let ([one, another], [symptom, others]) = ([self, other], [self, other].map(|it| it.alarm.symptom));
+        let [symptom, others] = [self, other].map(|failed| failed.alarm.symptom);
         if symptom.depends_on_time() != others.depends_on_time() {
             return false;
         }
-        let has_same_error = symptom.depends_on_time()
-            && !one.alarm.detail.is_empty()
-            && masked(&one.alarm.detail) == masked(&another.alarm.detail);
-        let is_alike = symptom.property() == others.property() && one.case.scenario == another.case.scenario;
-        let includes = |small: &Case, large: &Case| small.fault.is_none() && small.habits.is_subset(&large.habits);
-        let has_same_place = match (&one.case.fault, &another.case.fault) {
-            (Some(fault), Some(other)) if fault.place.api() == other.place.api() => {
-                fault.harm.kind() == other.harm.kind() || is_alike && symptom == others
-            }
-            (Some(fault), Some(other)) => fault.harm.kind() == other.harm.kind() && is_alike && symptom == others,
-            _ => is_alike && (includes(&one.case, &another.case) || includes(&another.case, &one.case)),
+        let is_alike = symptom.is_like(others) && self.case.scenario == other.case.scenario;
+        let has_same_error = symptom.is_standstill()
+            && symptom == others
+            && !self.alarm.detail.is_empty()
+            && masked(&self.alarm.detail) == masked(&other.alarm.detail);
+        let includes = |small: &Case, large: &Case| {
+            small.fault.is_none()
+                && small.habits.is_subset(&large.habits)
+                && (large.fault.is_none() || !symptom.is_standstill())
         };
-        has_same_place || symptom == others && has_same_error
+        let has_same_place = match (&self.case.fault, &other.case.fault) {
+            (Some(one), Some(another)) => one.place.api() == another.place.api(),
+            _ => includes(&self.case, &other.case) || includes(&other.case, &self.case),
+        };
+        self.has_fault_of(other) || has_same_error || is_alike && has_same_place
     }
 }
 
@@ -62,6 +70,15 @@ impl Group {
     pub fn add(&mut self, failed: Failed) {
         let position = self.0.partition_point(|known| known.case.size() <= failed.case.size());
         self.0.insert(position, failed);
+    }
+
+    /// Returns so many cases, from the smallest to the largest. A busy machine may have caused some.
+    pub fn sample(&self, count: usize) -> Vec<Case> {
+        (0..count).map(|position| self.0[position * self.0.len() / count].case.clone()).collect()
+    }
+
+    pub fn into_members(self) -> Vec<Failed> {
+        self.0
     }
 
     pub fn members(&self) -> &[Failed] {
@@ -111,9 +128,9 @@ impl Finding {
         explanation.extend(case.fault.iter().map(|it| format!("The fault hits {}: {}.", it.place, it.harm)));
         explanation.extend(self.excerpt.iter().chain(&alarm.proof).cloned());
         if alarm.symptom.depends_on_time() {
-            explanation.push("This run had a process of its own, and no other case used the CPUs.".to_owned());
+            explanation.push("This is a repeat, in a new process and on idle CPUs.".to_owned());
         }
-        explanation.extend(list_others(case, others, alarm.symptom));
+        explanation.extend(list_others(case, others));
         explanation.push(match &self.files {
             Ok([trace, history]) => format!("The run's folder has all calls in {trace}, and the history in {history}."),
             Err(error) => format!("The files of the case could not be saved: {error}."),
@@ -130,7 +147,7 @@ impl Finding {
     }
 }
 
-fn list_others(case: &Case, others: &[Failed], symptom: Symptom) -> Option<String> {
+fn list_others(case: &Case, others: &[Failed]) -> Option<String> {
     let others = Vec::from_iter(others.iter().filter(|other| other.case != *case));
     let mut names = Vec::new();
     for other in &others {
@@ -140,17 +157,16 @@ fn list_others(case: &Case, others: &[Failed], symptom: Symptom) -> Option<Strin
         }
     }
     let more = if names.len() > OTHERS_SHOWN { "; and others" } else { "" };
-    let unrepeated = if symptom.depends_on_time() { ", and not repeated alone" } else { "" };
     names.truncate(OTHERS_SHOWN);
     let count = plural(others.len() as u64, "similar failure is", "similar failures are");
-    (!others.is_empty()).then(|| format!("{count} taken for the same bug{unrepeated}: {}{more}.", names.join("; ")))
+    (!others.is_empty()).then(|| format!("{count} taken for the same bug, without a proof: {}{more}.", names.join("; ")))
 }
 
 #[cfg(test)]
 mod tests {
     use super::{
         super::{
-            alarm::Goal,
+            alarm::{Goal, Symptom},
             case::Scenario,
             fault::{Fault, Harm, Phase, Place, Role},
         },

@@ -80,7 +80,7 @@ impl Plan {
         }
     }
 
-    /// Adds the faults at the requests of a control that has passed. `last` has the last request of each name and phase.
+    /// Adds the faults at the requests of a control that has reached its end. `last` has the last request of each name and phase.
     pub fn extend(&mut self, control: &Case, last: &[Place]) {
         assert!(control.fault.is_none());
         for last in last.iter().filter(|_| control.log == 0) {

@@ -393,7 +393,7 @@ impl Scene {
         let (leader, since) = (&Target::Leader(partition.clone()), self.now());
         let offset = admin.ask(leader, &Produce::plain(partition, &[LAST_VALUE.to_owned()], ALL_REPLICAS)).await?;
         loop {
-            let fetched = admin.ask(leader, &Fetch { partition, offset, is_of_replica: false }).await?;
+            let fetched = admin.ask(leader, &Fetch { partition, offset }).await?;
             if fetched.stable_end > offset {
                 return Ok(fetched.high_watermark);
             }

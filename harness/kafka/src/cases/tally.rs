@@ -30,7 +30,7 @@ pub struct Tally {
     pub unfinished: u64,
     /// The numbers of the cases that have not begun: those up to the first rank, and all.
     pub left: Option<[u64; 2]>,
-    /// The controls whose faults were not tried, because they have not passed.
+    /// The controls whose faults were not tried, because they have not reached their ends.
     pub failed_controls: BTreeSet<Case>,
     /// The reasons why scenarios or habits were left out.
     pub omissions: Vec<String>,
@@ -73,6 +73,20 @@ impl Tally {
         let group = gather(&mut self.violations, Failed { case: report.case.clone(), alarm: alarm.clone() });
         if self.findings.get(&group).is_none_or(|known| report.case.size() < known.failed.case.size()) {
             self.findings.insert(group, Finding::new(run, report, alarm));
+        }
+    }
+
+    /// Adds the suspects to a violation that has the same fault as each of them. They then need no repeat.
+    pub fn explain_suspects(&mut self) {
+        assert!(self.repeats.is_empty(), "they refer to the positions of the suspects");
+        for group in std::mem::take(&mut self.suspects) {
+            let explains = |cause: &&mut Group| {
+                group.members().iter().all(|failed| cause.members().iter().any(|it| it.has_fault_of(failed)))
+            };
+            match self.violations.iter_mut().find(explains) {
+                Some(cause) => group.into_members().into_iter().for_each(|failed| cause.add(failed)),
+                None => self.suspects.push(group),
+            }
         }
     }
 
@@ -132,7 +146,7 @@ impl Tally {
         }
         if let Some(first) = self.failed_controls.iter().min_by_key(|case| case.size()) {
             let controls = plural(self.failed_controls.len() as u64, "control", "controls");
-            notes.push(format!("{controls} did not pass, so their faults were not tried; the first is {first}"));
+            notes.push(format!("{controls} did not reach the end, and so got no faults; the first is {first}"));
         }
         notes.extend((self.missed > 0).then(|| format!("in {}, the fault hit no request", cases(self.missed))));
         notes.extend(self.spoiled.iter().map(|(number, why)| format!("{} had no verdict; in the first, {why}", cases(*number))));

@@ -25,8 +25,7 @@ use whitewater_model::lock;
 /// The group begins here, so that a consumer which forgets its offset shows that by an earlier record.
 const FIRST_OFFSET: i64 = 2;
 /// The number of records that wait in each partition, so that a consumer has fetched some that it has not handed over.
-const BACKLOG: i64 = 4;
-/// The input grows at least so often, also if the records that wait are of no use to any member.
+const BACKLOG: i64 = 3;
 const FEED_INTERVAL: Duration = Duration::from_secs(1);
 /// The first member aborts this one of its transactions, counted from 0.
 const ABORTED_TRANSACTION: u32 = 1;
@@ -38,13 +37,6 @@ struct Progress {
     /// Those that each one has processed. A copy counts when its transaction has committed.
     done: BTreeMap<Role, Offsets>,
     closed: BTreeSet<Role>,
-}
-
-impl Progress {
-    fn has_done(&self, role: Role, goal: &Offsets) -> bool {
-        let done = self.done.get(&role);
-        goal.iter().all(|(partition, offset)| done.and_then(|done| done.get(partition)) >= Some(offset))
-    }
 }
 
 fn advance(offsets: &mut Offsets, further: &Offsets) {
@@ -92,65 +84,65 @@ impl Group<'_> {
     }
 
     async fn direct(&self, input: &mut Input<'_>) -> Result<(), Stop> {
-        self.await_first(input).await?;
+        let scene = self.scene;
+        self.await_first(input, (0..PARTITIONS).map(|index| (index, FIRST_OFFSET + 1)).collect()).await?;
         if self.has_second() {
             self.enter(Phase::Join);
-            let has_begun = |progress: &Progress| progress.done.contains_key(&Role::Second);
-            self.feed_until(input, Some(Goal::Consume(Role::Second)), has_begun).await?;
+            let since = scene.now();
+            while !lock(&self.progress).done.contains_key(&Role::Second) {
+                self.feed(input, 0..PARTITIONS).await;
+                scene.wait_for(Goal::Consume(Role::Second), since).await?;
+            }
+            scene.step().await;
             self.enter(Phase::Leave);
             // A member that does not close raises its own alarm.
-            self.feed_until(input, None, |progress| progress.closed.contains(&Role::Second)).await?;
+            while !lock(&self.progress).closed.contains(&Role::Second) {
+                self.feed(input, 0..PARTITIONS).await;
+                sleep(scene.case.pause().max(FEED_INTERVAL / 10)).await;
+            }
+            scene.step().await;
         }
-        self.await_first(input).await?;
-        if self.scene.holds_request() {
-            self.scene.release().await;
-            self.await_first(input).await?;
+        self.await_first(input, input.ends.clone()).await?;
+        if scene.holds_request() {
+            scene.release().await;
+            self.await_first(input, input.ends.clone()).await?;
         }
-        if self.scene.case.commits_automatically() {
+        if scene.case.commits_automatically() {
             self.await_commit(input).await?;
         }
         self.enter(Phase::End);
         Ok(())
     }
 
-    /// Waits until the first member has processed a record of each partition that does not exist yet.
-    async fn await_first(&self, input: &mut Input<'_>) -> Result<(), Stop> {
-        let goal = Offsets::from_iter(input.ends.iter().map(|(partition, end)| (*partition, end + 1)));
-        self.feed_until(input, Some(Goal::Consume(Role::First)), |it| it.has_done(Role::First, &goal)).await
+    /// Waits until the first member has processed the records at these offsets. A library may prefer one
+    /// partition for as long as that has records, so only the others get more.
+    async fn await_first(&self, input: &mut Input<'_>, goal: Offsets) -> Result<(), Stop> {
+        let (mut since, mut known) = (self.scene.now(), Offsets::new());
+        loop {
+            let done = lock(&self.progress).done.get(&Role::First).cloned().unwrap_or_default();
+            let behind = Vec::from_iter((0..PARTITIONS).filter(|index| done.get(index) <= goal.get(index)));
+            if behind.is_empty() {
+                self.scene.step().await;
+                return Ok(());
+            }
+            if done != known {
+                (since, known) = (self.scene.now(), done);
+            }
+            self.feed(input, behind).await;
+            self.scene.wait_for(Goal::Consume(Role::First), since).await?;
+        }
     }
 
-    async fn feed_until(
-        &self,
-        input: &mut Input<'_>,
-        goal: Option<Goal>,
-        is_reached: impl Fn(&Progress) -> bool,
-    ) -> Result<(), Stop> {
-        let (mut since, mut fed) = (self.scene.now(), self.scene.now());
-        let mut done = lock(&self.progress).done.get(&Role::First).cloned();
-        while !is_reached(&lock(&self.progress)) {
-            let is_due = self.scene.now() > fed + FEED_INTERVAL;
-            if is_due {
-                fed = self.scene.now();
-            }
-            for index in 0..PARTITIONS {
-                let polled = lock(&self.progress).polled.get(&index).copied().unwrap_or(FIRST_OFFSET);
-                let missing = BACKLOG - (input.ends[&index] - polled);
-                if missing >= BACKLOG / 2 || is_due && input.ends[&index] - polled < 2 * BACKLOG {
-                    input.append(index, missing.clamp(1, BACKLOG) as usize).await;
-                }
-            }
-            // A member that works through a backlog in each partition is slow, and has not stalled.
-            let now_done = lock(&self.progress).done.get(&Role::First).cloned();
-            if goal == Some(Goal::Consume(Role::First)) && has_advanced_everywhere(done.as_ref(), now_done.as_ref()) {
-                (since, done) = (self.scene.now(), now_done);
-            }
-            match goal {
-                Some(goal) => self.scene.wait_for(goal, since).await?,
-                None => sleep(FEED_INTERVAL / 10).await,
+    /// The records that wait may be of no use to any member, because a killed one has committed them. So a few more come anyway.
+    async fn feed(&self, input: &mut Input<'_>, partitions: impl IntoIterator<Item = i32>) {
+        let is_due = self.scene.now() > input.last_append + FEED_INTERVAL;
+        for index in partitions {
+            let polled = lock(&self.progress).polled.get(&index).copied().unwrap_or(FIRST_OFFSET);
+            let waiting = input.ends[&index] - polled;
+            if waiting <= BACKLOG / 2 || is_due && waiting < 2 * BACKLOG {
+                input.append(index, (BACKLOG - waiting).clamp(1, BACKLOG) as usize).await;
             }
         }
-        self.scene.step().await;
-        Ok(())
     }
 
     async fn await_commit(&self, input: &mut Input<'_>) -> Result<(), Stop> {
@@ -219,9 +211,4 @@ impl Group<'_> {
         }
         Ok(has_committed)
     }
-}
-
-fn has_advanced_everywhere(before: Option<&Offsets>, now: Option<&Offsets>) -> bool {
-    let offset = |offsets: Option<&Offsets>, index: i32| offsets.and_then(|offsets| offsets.get(&index)).copied();
-    (0..PARTITIONS).all(|index| offset(now, index) > offset(before, index))
 }

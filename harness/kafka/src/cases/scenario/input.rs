@@ -23,17 +23,19 @@ pub struct Input<'a> {
     process: ProcessId,
     /// The offset after the last acknowledged record of each partition.
     pub ends: Offsets,
+    pub last_append: Duration,
 }
 
 impl<'a> Input<'a> {
     pub fn new(scene: &'a Scene) -> Input<'a> {
         let (process, ends) = (scene.history().new_process(), (0..PARTITIONS).map(|index| (index, 0)).collect());
-        Input { scene, admin: scene.admin(), process, ends }
+        Input { scene, admin: scene.admin(), process, ends, last_append: scene.now() }
     }
 
     /// Tries once, because a retry could store the records again.
     pub async fn append(&mut self, index: i32, count: usize) {
         let (scene, partition) = (self.scene, self.scene.partition(INPUT, index));
+        self.last_append = scene.now();
         let values = Vec::from_iter((0..count).map(|_| scene.new_value()));
         let step = |offset: Option<i64>, value: u64| json!(["send", key(INPUT, index), [offset, value]]);
         let operation = scene.begin(self.process, "send", values.iter().map(|value| step(None, *value)).collect());
