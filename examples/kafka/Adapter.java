@@ -11,6 +11,7 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Properties;
 import java.util.Set;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executors;
@@ -29,7 +30,6 @@ import org.apache.kafka.common.errors.ProducerFencedException;
 import org.apache.kafka.common.errors.TimeoutException;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
-import org.apache.kafka.common.utils.AppInfoParser;
 
 /** The adapter for Kafka's Java client, from release 3.0 on. The messages are in docs/reference/kafka-adapters.md. */
 public final class Adapter implements ConsumerRebalanceListener {
@@ -52,6 +52,7 @@ public final class Adapter implements ConsumerRebalanceListener {
     }
 
     public static void main(String[] arguments) throws IOException {
+        var library = library();
         var clients = new HashMap<String, Adapter>();
         var threads = Executors.newCachedThreadPool();
         var input = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
@@ -59,7 +60,7 @@ public final class Adapter implements ConsumerRebalanceListener {
             JsonNode message = JSON.readTree(line);
             String type = message.get("body").get("type").asText();
             if (type.equals("init")) {
-                answer(message, "init_ok", library());
+                answer(message, "init_ok", library);
                 continue;
             }
             Adapter client = clients.computeIfAbsent(message.get("src").asText(), Adapter::new);
@@ -71,12 +72,17 @@ public final class Adapter implements ConsumerRebalanceListener {
         System.exit(0);
     }
 
-    private static Map<String, Object> library() {
+    private static Map<String, Object> library() throws IOException {
+        var release = new Properties();
+        try (var file = KafkaProducer.class.getResourceAsStream("/kafka/kafka-version.properties")) {
+            release.load(file);
+        }
+        String version = release.getProperty("version");
         var abilities = new ArrayList<>(ABILITIES);
-        if (!AppInfoParser.getVersion().startsWith("3.")) {
+        if (!version.startsWith("3.")) {
             abilities.add("server");
         }
-        return Map.of("library", "the Java client " + AppInfoParser.getVersion(), "abilities", abilities);
+        return Map.of("library", "kafka-clients " + version, "abilities", abilities);
     }
 
     private static void answer(JsonNode message, String type, Map<String, Object> fields) {

@@ -111,12 +111,13 @@ const OWN_TEXTS_ALLOWED_IN: &[&str] =
     &["harness/engine/src/client/resp", "harness/systems/src/raft", "harness/systems/src/redis_sentinel"];
 
 /// The sources of all crates but the node.
-const CRATES: [&str; 13] = [
+const CRATES: [&str; 14] = [
     "bench/src",
     "checker/src",
     "harness/model/src",
     "harness/engine/src",
     "harness/sql/src",
+    "harness/kafka/src",
     "harness/systems/src",
     "harness/search/src",
     "harness/explain/src",

@@ -52,6 +52,7 @@ mod hosts;
 mod identity;
 mod inside_faults;
 #[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
+mod kafka;
 mod kept_setups;
 #[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
 mod layouts;

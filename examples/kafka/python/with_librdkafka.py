@@ -163,4 +163,6 @@ def without_errors(partitions: list[Any]) -> list[Any]:
 
 version, number = confluent_kafka.libversion()
 abilities = [*ABILITIES, "server"] if number >= SERVER_ASSIGNOR_FROM else ABILITIES
-serve(Librdkafka, {"library": f"librdkafka {version}", "abilities": abilities})
+LIBRARY = {"library": f"librdkafka {version}", "abilities": abilities}
+if __name__ == "__main__":
+    serve(Librdkafka, LIBRARY)

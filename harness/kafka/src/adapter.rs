@@ -121,7 +121,9 @@ impl Adapter {
         pipes.spawn(read_answers(child.stdout.take().expect("a pipe"), Arc::clone(&calls)));
         pipes.spawn(keep_output(child.stderr.take().expect("a pipe"), Arc::clone(&calls), log.to_owned()));
         let adapter = Adapter { child, requests, calls, _pipes: pipes };
-        let library = timeout(limit, adapter.init()).await.map_err(|_| "the adapter has not answered `init`")??;
+        let answer = timeout(limit, adapter.init()).await.unwrap_or(Err("the adapter has not answered `init`".into()));
+        let hint = || if log.exists() { format!("; all its output is in {}", log.display()) } else { String::new() };
+        let library = answer.map_err(|error| error + &hint())?;
         Ok((adapter, library))
     }
 

@@ -166,7 +166,9 @@ impl Brokers {
         audit.audits += 1;
         match comparison {
             Comparison::Same => {}
-            Comparison::Incomplete(reason) => audit.gaps.push(Gap::skipped(Topic::SomeReplicas, &format!(": {reason}"))),
+            Comparison::Incomplete(reason) => {
+                audit.gaps.push(Gap::skipped(Topic::SomeReplicas, &format!(": {reason}")))
+            }
             Comparison::Different(difference) => audit.damage.push(Damage {
                 property: REPLICAS_AGREE,
                 excuse: Excuse::LostCommits,
@@ -228,9 +230,14 @@ impl Auditor for Brokers {
                 SMALL_CASES | LIBRARY => (cases, "scenarios that the client library has run"),
                 _ => (1, "the role that counts as the leader"),
             };
-            audit.situations.push(Situation { name: SituationKind::Feature(name).name(), summary: summary.into(), count });
+            audit.situations.push(Situation {
+                name: SituationKind::Feature(name).name(),
+                summary: summary.into(),
+                count,
+            });
         }
-        audit.examined = if examined.is_empty() { "a read of each partition".to_owned() } else { examined.join(" and ") };
+        audit.examined =
+            if examined.is_empty() { "a read of each partition".to_owned() } else { examined.join(" and ") };
         audit
     }
 }

@@ -98,7 +98,8 @@ mod tests {
 
     #[test]
     fn features_that_exclude_each_other_are_neither_drawn_nor_accepted() {
-        let feature = |name, not_with| Feature { not_with, ..Feature::new(name, Group { name: "all", per_run: 1..=2 }) };
+        let feature =
+            |name, not_with| Feature { not_with, ..Feature::new(name, Group { name: "all", per_run: 1..=2 }) };
         let offered = [feature("a", &*vec!["b".to_owned()].leak()), feature("b", &[]), feature("c", &[])];
         let drawn = BTreeSet::from_iter((0..100).map(|seed| draw(&offered, &mut seed::rng(seed, "")).concat()));
         assert!(drawn.iter().eq(["a", "ac", "b", "bc", "c"]));

@@ -124,7 +124,7 @@ pub const CHECKERS: Names = names(&[
     ("replicas", "after the faults, nodes at the same revision have the same data"),
     (
         "integrity",
-        "the indexes of a SQL table agree with it, untouched rows stay, and the server reports no corruption",
+        "the indexes of a SQL table agree with it, and no row is damaged; the replicas of Kafka agree, and its small cases pass",
     ),
     ("write-cycles", "the last values at each node fit an order of the transactions"),
     ("echo", "each text comes back unchanged"),

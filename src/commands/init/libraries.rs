@@ -69,7 +69,11 @@ const FRANZ_GO: Client = Client {
 
 const SARAMA: Client = Client {
     command: GO_COMMAND,
-    files: &[adapter("adapter/adapter.go", text!("kafka/go/sarama.go")), GO_SERVER, go_module(text!("kafka/go/sarama.mod"))],
+    files: &[
+        adapter("adapter/adapter.go", text!("kafka/go/sarama.go")),
+        GO_SERVER,
+        go_module(text!("kafka/go/sarama.mod")),
+    ],
     build: GO_BUILD,
 };
 

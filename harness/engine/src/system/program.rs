@@ -59,7 +59,8 @@ pub fn missing(programs: &[Program], test: &Test) -> Option<String> {
     let named = [("--binary", &test.binaries), ("--upgrade-to", &test.upgrade_to)];
     let mut named = named.into_iter().flat_map(|(option, files)| files.iter().map(move |file| (option, file)));
     // A word of a described command may also stand for a folder, such as one with jars.
-    let exists = |name: &str, path: &PathBuf| path.is_file() || path.is_dir() && programs.iter().all(|it| it.name != name);
+    let exists =
+        |name: &str, path: &PathBuf| path.is_file() || path.is_dir() && programs.iter().all(|it| it.name != name);
     if let Some((option, (name, path))) = named.find(|(_, (name, path))| !exists(name, path)) {
         return Some(format!("{option} {name}={}: there is no such file", path.display()));
     }

@@ -96,10 +96,14 @@ impl fmt::Display for Alarm {
             Symptom::Stall(Goal::Consume(role)) => write!(f, "{role} does not consume the waiting records")?,
             Symptom::Stall(Goal::AutomaticCommit) => f.write_str("the automatic commits have stopped")?,
             Symptom::Stall(Goal::Call(call)) => write!(f, "the call `{call}` keeps failing")?,
-            Symptom::Stall(Goal::EndOfTransactions) => f.write_str("a transaction stays open after its producer is fenced")?,
+            Symptom::Stall(Goal::EndOfTransactions) => {
+                f.write_str("a transaction stays open after its producer is fenced")?
+            }
             Symptom::Hang(call) => write!(f, "the call `{call}` does not return")?,
             Symptom::GaveUp => f.write_str("a client has to be replaced after a fault that it could have retried")?,
-            Symptom::Expelled => f.write_str("a member loses its partitions, although it polls and no request fails")?,
+            Symptom::Expelled => {
+                f.write_str("a member loses its partitions, although it polls and no request fails")?
+            }
             Symptom::NeedlessError => f.write_str("a call fails, although no fault has failed a request")?,
             Symptom::Crash => f.write_str("the process of the library ends")?,
         }

@@ -87,7 +87,9 @@ impl Scenario {
             Scenario::Produce => &[LargeBatches, Gzip, Snappy, Lz4, Zstd],
             Scenario::Transact => &[AwaitedSends, LargeBatches, Gzip, Snappy, Lz4, Zstd],
             Scenario::Read => &[SmallFetches, LargePolls],
-            Scenario::Consume => &[CooperativeAssignor, ServerAssignor, ManualCommits, ShortPolls, NoPauses, LargePolls],
+            Scenario::Consume => {
+                &[CooperativeAssignor, ServerAssignor, ManualCommits, ShortPolls, NoPauses, LargePolls]
+            }
             Scenario::Copy => &[CooperativeAssignor, ServerAssignor, NoListener, SlowWork, AwaitedSends, LargePolls],
         }
     }

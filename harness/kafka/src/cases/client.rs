@@ -242,9 +242,11 @@ impl Client {
         let scene = &self.scene;
         for partitions in partitions.chunks(if partitions.len() > SINGLE_SENDS_MAX { partitions.len() } else { 1 }) {
             let records = Vec::from_iter(partitions.iter().map(|partition| (*partition, scene.new_value())));
-            let steps = records.iter().map(|(partition, value)| json!(["send", key(OUTPUT, *partition), [null, value]]));
+            let steps =
+                records.iter().map(|(partition, value)| json!(["send", key(OUTPUT, *partition), [null, value]]));
             scene.history().steps(operation).extend(steps);
-            let records = Vec::from_iter(records.iter().map(|(partition, value)| json!([partition, value.to_string()])));
+            let records =
+                Vec::from_iter(records.iter().map(|(partition, value)| json!([partition, value.to_string()])));
             let fields = json!({"topic": scene.topic(OUTPUT), "records": records});
             if let Err(failure) = self.call::<IgnoredAny>("send", fields).await? {
                 return Ok(Err(failure));
@@ -331,7 +333,11 @@ impl Client {
         if recorded.is_empty() && is_poll {
             scene.history().drop_operation(operation);
         } else {
-            scene.trace(&self.proxy.label, Importance::Routine, format!("gets {}", quoted(&json!(recorded).to_string())));
+            scene.trace(
+                &self.proxy.label,
+                Importance::Routine,
+                format!("gets {}", quoted(&json!(recorded).to_string())),
+            );
             scene.complete(operation, recorded);
         }
         Polled(polled)

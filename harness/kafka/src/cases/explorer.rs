@@ -4,7 +4,7 @@
 
 use super::{
     alarm::Alarm,
-    case::{Case, Scenario, times},
+    case::{Case, Scenario, name_of, times},
     finding::{Failed, Finding, gather},
     plan::{self, Plan},
     pool::{Pool, delay_of},
@@ -167,7 +167,12 @@ impl Explorer {
         Ok(())
     }
 
-    fn task(&mut self, case: &Case, adapter: &Arc<Adapter>, patience: Duration) -> impl Future<Output = Report> + use<> {
+    fn task(
+        &mut self,
+        case: &Case,
+        adapter: &Arc<Adapter>,
+        patience: Duration,
+    ) -> impl Future<Output = Report> + use<> {
         self.begun += 1;
         let setting = Setting {
             servers: Arc::clone(&self.servers),
@@ -217,13 +222,8 @@ impl Explorer {
             tally.left = self.plan.as_ref().map(Plan::left);
         }
         self.pool.clear();
-        if let Err(reason) = self.repeat_suspects().await {
+        if let Err(reason) = self.repeat_suspects().await.and(self.try_stored(stored).await) {
             lock(&self.tally).obstacle = Some(reason);
-        }
-        for case in stored {
-            if let Err(reason) = self.try_stored(case).await {
-                lock(&self.tally).obstacle = Some(reason);
-            }
         }
     }
 
@@ -248,11 +248,17 @@ impl Explorer {
     }
 
     /// The failure of a stored case is known, so it counts if it shows in one run.
-    async fn try_stored(&mut self, case: &Case) -> Result<(), String> {
-        if let Some(missing) = case.needs().find(|ability| !self.abilities.contains(ability)) {
-            return Err(format!("the case {case} needs the ability `{}`", super::case::name_of(missing)));
+    async fn try_stored(&mut self, cases: &[Case]) -> Result<(), String> {
+        for case in cases {
+            if let Some(missing) = case.needs().find(|ability| !self.abilities.contains(ability)) {
+                return Err(format!("the case `{case}` needs the ability `{}`", name_of(missing)));
+            }
         }
-        let reports = self.run_alone(&[vec![case.clone(); COPIES]]).await?.concat();
+        let mut reports = Vec::new();
+        for cases in cases.chunks(REPEATS_MAX) {
+            let lists = Vec::from_iter(cases.iter().map(|case| vec![case.clone(); COPIES]));
+            reports.extend(self.run_alone(&lists).await?.concat());
+        }
         let mut tally = lock(&self.tally);
         for report in &reports {
             tally.add(&self.run, &Report { alarms: Vec::new(), ..report.clone() });

@@ -52,14 +52,25 @@ pub enum Harm {
     /// The responses to this request and to the later ones of its name take longer, but no timeout comes near.
     Lag,
     ResetAfter,
-    ResetBefore { span: Span },
-    CodeBefore { code: String },
-    CodeAfter { code: String, span: Span },
+    ResetBefore {
+        span: Span,
+    },
+    CodeBefore {
+        code: String,
+    },
+    CodeAfter {
+        code: String,
+        span: Span,
+    },
     SlowReply,
     /// The connection is reset, and the broker gets the request after so many steps of the scenario.
-    LateRequest { steps: u8 },
+    LateRequest {
+        steps: u8,
+    },
     /// The request takes effect, and then all connections of the client are reset.
-    CutOff { span: Span },
+    CutOff {
+        span: Span,
+    },
     /// The request takes effect, and then the client neither sends, receives nor is called.
     Pause,
     /// The request takes effect, and then the client is gone. A new one takes its role.
@@ -127,7 +138,9 @@ impl Harm {
         ];
         if kind.access() != whitewater_protocols::Access::Read {
             let is_decisive = kind.access() == whitewater_protocols::Access::ConditionalWrite;
-            harms.extend((1..=STEPS_MAX).map(|steps| (steps == 1 || steps == 2 && is_decisive, Harm::LateRequest { steps })));
+            harms.extend(
+                (1..=STEPS_MAX).map(|steps| (steps == 1 || steps == 2 && is_decisive, Harm::LateRequest { steps })),
+            );
             harms.extend([Span::Once, Span::Session].map(|span| (false, Harm::ResetBefore { span })));
             harms.extend([Harm::CutOff { span: Span::Session }, Harm::Pause, Harm::Kill].map(|harm| (false, harm)));
             harms.iter_mut().filter(|(_, harm)| *harm == Harm::Lag).for_each(|(is_first, _)| *is_first = is_decisive);
@@ -136,7 +149,8 @@ impl Harm {
             harms.push((position == 0 || !Code::RETRIABLE_BEFORE.contains(&&*code), Harm::CodeBefore { code }));
         }
         for code in fitting(&Code::AFTER, Answer::CodeAfter) {
-            harms.extend([Span::Once, Span::Delivery].map(|span| (false, Harm::CodeAfter { code: code.clone(), span })));
+            harms
+                .extend([Span::Once, Span::Delivery].map(|span| (false, Harm::CodeAfter { code: code.clone(), span })));
         }
         harms.retain(|_| Answer::ResetAfter.fits(kind));
         harms

@@ -1,10 +1,6 @@
 //! Gathers the failed cases of one bug, and writes the smallest one down.
 
-use super::{
-    alarm::Alarm,
-    case::Case,
-    scene::Report,
-};
+use super::{alarm::Alarm, case::Case, scene::Report};
 use std::{fs, io};
 use whitewater_engine::system::{Damage, Excuse};
 use whitewater_model::{
@@ -159,7 +155,8 @@ fn list_others(case: &Case, others: &[Failed]) -> Option<String> {
     let more = if names.len() > OTHERS_SHOWN { "; and others" } else { "" };
     names.truncate(OTHERS_SHOWN);
     let count = plural(others.len() as u64, "similar failure is", "similar failures are");
-    (!others.is_empty()).then(|| format!("{count} taken for the same bug, without a proof: {}{more}.", names.join("; ")))
+    (!others.is_empty())
+        .then(|| format!("{count} taken for the same bug, without a proof: {}{more}.", names.join("; ")))
 }
 
 #[cfg(test)]

@@ -90,7 +90,11 @@ impl Proxy {
         Ok(front)
     }
 
-    fn serve(self: Arc<Self>, client: TcpStream, broker: SocketAddr) -> whitewater_model::future::BoxFuture<'static, ()> {
+    fn serve(
+        self: Arc<Self>,
+        client: TcpStream,
+        broker: SocketAddr,
+    ) -> whitewater_model::future::BoxFuture<'static, ()> {
         Box::pin(async move {
             // The end of the connection is a reset, whatever its cause.
             let _ = (client.set_zero_linger(), client.set_nodelay(true));
@@ -156,7 +160,9 @@ impl Connection {
             if let Some(harm @ (Harm::CutOff { .. } | Harm::Kill)) = began {
                 // The other connections stay until the request has taken effect.
                 let _may_take_long = timeout(LATE_RESPONSE_LIMIT, self.broker.readable()).await;
-                self.proxy.condition.send_modify(|it| (it.cuts, it.is_gone) = (it.cuts + 1, harm == Harm::Kill || it.is_gone));
+                self.proxy
+                    .condition
+                    .send_modify(|it| (it.cuts, it.is_gone) = (it.cuts + 1, harm == Harm::Kill || it.is_gone));
             }
         }
     }
@@ -210,7 +216,8 @@ impl Connection {
         if let Some(code) = response::code(body, &request) {
             proxy.scene.traffic().note_response(api, code);
             let importance = if code.is_routine() { Importance::Routine } else { Importance::Notable };
-            let text = if code == crate::admin::Code::NONE { format!("← {api}") } else { format!("← {api}: {code}") };
+            let text =
+                if code == crate::admin::Code::NONE { format!("← {api}") } else { format!("← {api}: {code}") };
             proxy.scene.trace(&proxy.label, importance, text);
         }
         match response::redirected(body, &request, |host, port| proxy.redirect(host, port)) {

@@ -339,7 +339,8 @@ impl Scene {
         if self.holds_request() {
             self.late.send_replace(Late::Arriving);
             let mut late = self.late.subscribe();
-            let _may_be_lost = timeout(CLOSE_LIMIT, async { late.wait_for(|it| *it == Late::None).await.is_ok() }).await;
+            let _may_be_lost =
+                timeout(CLOSE_LIMIT, async { late.wait_for(|it| *it == Late::None).await.is_ok() }).await;
         }
     }
 

@@ -115,7 +115,8 @@ impl Tally {
     }
 
     fn doubts(&self) -> Vec<String> {
-        let mut doubts = Vec::from_iter(self.obstacle.iter().map(|reason| format!("the small cases have stopped: {reason}")));
+        let mut doubts =
+            Vec::from_iter(self.obstacle.iter().map(|reason| format!("the small cases have stopped: {reason}")));
         let open = Vec::from_iter((0..self.suspects.len()).filter(|group| !self.repeats.contains_key(group)));
         if let Some(first) = open.first() {
             let Failed { case, alarm } = &self.suspects[*first].members()[0];
@@ -141,7 +142,8 @@ impl Tally {
         let mut notes = self.omissions.clone();
         if let Some([first, all]) = self.left.filter(|[_, all]| *all > 0) {
             let (judged, library) = (cases(self.judged()), &self.library);
-            let of_first = if first > 0 { format!(", {} of them of the first rank", count(first)) } else { String::new() };
+            let of_first =
+                if first > 0 { format!(", {} of them of the first rank", count(first)) } else { String::new() };
             notes.push(format!("{judged} of {library} ran, and {} are left{of_first}", count(all + self.unfinished)));
         }
         if let Some(first) = self.failed_controls.iter().min_by_key(|case| case.size()) {
@@ -149,7 +151,9 @@ impl Tally {
             notes.push(format!("{controls} did not reach the end, and so got no faults; the first is {first}"));
         }
         notes.extend((self.missed > 0).then(|| format!("in {}, the fault hit no request", cases(self.missed))));
-        notes.extend(self.spoiled.iter().map(|(number, why)| format!("{} had no verdict; in the first, {why}", cases(*number))));
+        notes.extend(
+            self.spoiled.iter().map(|(number, why)| format!("{} had no verdict; in the first, {why}", cases(*number))),
+        );
         let mut vanished = self.repeats.iter().filter(|(_, finding)| finding.is_none());
         if let Some((group, _)) = vanished.next() {
             let Failed { case, alarm } = &self.suspects[*group].members()[0];

@@ -75,13 +75,16 @@ impl Traffic {
             (self.hit, treatment.begins) = (Some(now), Some(harm.clone()));
         }
         let Some(hit) = self.hit else { return treatment };
-        let (is_first, lasts, is_alike) = (treatment.begins.is_some(), now < hit + harm.length(), aim.api() == place.api());
+        let (is_first, lasts, is_alike) =
+            (treatment.begins.is_some(), now < hit + harm.length(), aim.api() == place.api());
         let named = |code: &str| whitewater_protocols::Code::named(code).expect("the fault was checked");
         match harm {
             Harm::Lag if is_alike => treatment.delay = LAG,
             Harm::SlowReply if is_first => treatment.delay = SLOW_REPLY,
             Harm::Pause if is_first => treatment.delay = harm.length(),
-            Harm::ResetAfter | Harm::CutOff { .. } | Harm::Kill if is_first => treatment.answer = Some(Answer::ResetAfter),
+            Harm::ResetAfter | Harm::CutOff { .. } | Harm::Kill if is_first => {
+                treatment.answer = Some(Answer::ResetAfter)
+            }
             Harm::CutOff { .. } if lasts => treatment.answer = Some(Answer::ResetBefore),
             Harm::ResetBefore { .. } if is_first || lasts && is_alike => treatment.answer = Some(Answer::ResetBefore),
             Harm::CodeBefore { code } if is_first => treatment.answer = Some(Answer::Code(named(code))),
@@ -113,9 +116,15 @@ mod tests {
             traffic.meet(role, request.to_owned(), Duration::from_secs(seconds)).answer
         };
         assert_eq!([0, 1].map(|time| meet(Phase::Start, Role::First, "Heartbeat", time)), [None, None]);
-        assert_eq!([2, 3].map(|time| meet(Phase::Join, Role::First, "Heartbeat", time)), [None, Some(Answer::ResetAfter)]);
+        assert_eq!(
+            [2, 3].map(|time| meet(Phase::Join, Role::First, "Heartbeat", time)),
+            [None, Some(Answer::ResetAfter)]
+        );
         assert_eq!(meet(Phase::Join, Role::Second, "Fetch", 4), None);
-        assert_eq!([9, 10].map(|time| meet(Phase::Leave, Role::First, "Fetch", time)), [Some(Answer::ResetBefore), None]);
+        assert_eq!(
+            [9, 10].map(|time| meet(Phase::Leave, Role::First, "Fetch", time)),
+            [Some(Answer::ResetBefore), None]
+        );
         assert_eq!(traffic.calm_from(), Duration::from_secs(10));
     }
 }

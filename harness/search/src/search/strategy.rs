@@ -10,6 +10,7 @@ use super::{
     state::Gap,
     task::Task,
     trial::equip,
+    variants::whole_seconds,
     worlds::record,
 };
 use crate::{
@@ -200,6 +201,9 @@ impl Search<'_> {
             expected: self.cost(&trial),
             cpu: None,
         };
+        if running.needs_machine {
+            self.say(&format!("small cases have the machine for up to {}", whole_seconds(running.expected)));
+        }
         self.running.insert(trial.test.out.clone(), running);
         self.jobs.peak = self.jobs.peak.max(self.running.len());
         trial

@@ -36,7 +36,10 @@ impl Description {
         for variant in variants.chain(self.variants.is_empty().then_some(None)) {
             let acks = acks.fill(&Values::of_variant(self, variant));
             if ![ONLY_LEADER, ALL_REPLICAS].contains(&acks.as_str()) {
-                return mistake(&path, format!("`acks` is \"{ALL_REPLICAS}\" or \"{ONLY_LEADER}\", and not \"{acks}\""));
+                return mistake(
+                    &path,
+                    format!("`acks` is \"{ALL_REPLICAS}\" or \"{ONLY_LEADER}\", and not \"{acks}\""),
+                );
             }
         }
         Ok(())
@@ -86,7 +89,11 @@ impl DescribedSystem {
             Err(_) => Arc::new(Brokers::new(self.broker_settings(test, &start.values)?, test, &run, limit)),
         };
         if test.role_of(&spec.name).is_none_or(|role| role.has_clients) && test.node_names().contains(&spec.name) {
-            brokers.note_start(Server { name: spec.name.clone(), client: spec.client.ip(), control: spec.control.ip() });
+            brokers.note_start(Server {
+                name: spec.name.clone(),
+                client: spec.client.ip(),
+                control: spec.control.ip(),
+            });
         }
         Some(brokers)
     }

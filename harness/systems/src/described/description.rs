@@ -427,7 +427,8 @@ impl ClientTable {
         if self.operations.is_some() || self.reuse {
             return Err("a client that speaks the protocol of Kafka has no `operations` or `reuse`");
         }
-        let access = BrokerAccess { port: self.port.unwrap_or(brokers::USUAL_PORT), acks: self.acks, adapter: self.command };
+        let access =
+            BrokerAccess { port: self.port.unwrap_or(brokers::USUAL_PORT), acks: self.acks, adapter: self.command };
         Ok(ClientDescription { access: Access::Brokers(Arc::new(access)), operations: None, reuse: false })
     }
 

@@ -106,7 +106,8 @@ impl DescribedSystem {
     /// Lets the commands name installed programs, which need not be in the `PATH`, and folders that a test has to name.
     pub(crate) fn with_programs(mut self, programs: &'static [Program], folders: &[&str]) -> DescribedSystem {
         self.spec.programs = programs;
-        self.spec.program_names = programs.iter().map(|it| it.name).chain(folders.iter().copied()).map(str::to_owned).collect();
+        self.spec.program_names =
+            programs.iter().map(|it| it.name).chain(folders.iter().copied()).map(str::to_owned).collect();
         self
     }
 

@@ -83,13 +83,19 @@ impl Writer {
     async fn append(&mut self, scene: &Scene, admin: &mut Admin) -> Result<(), Stop> {
         let (transaction, producer, partition) = (self.id.as_str(), self.producer, &scene.partition(INPUT, 0));
         if self.open.is_none() {
-            admin.ask(&Target::transaction(transaction), &AddPartitionToTxn { transaction, producer, partition }).await?;
+            admin
+                .ask(&Target::transaction(transaction), &AddPartitionToTxn { transaction, producer, partition })
+                .await?;
         }
         let operation = *self.open.get_or_insert_with(|| scene.begin(self.process, "txn", Vec::new()));
         let values = [scene.new_value(), scene.new_value()];
         scene.history().steps(operation).extend(values.map(|value| json!(["send", key(INPUT, 0), [null, value]])));
-        let request =
-            Produce::in_transaction(partition, &values.map(|it| it.to_string()), transaction, (producer, self.sequence));
+        let request = Produce::in_transaction(
+            partition,
+            &values.map(|it| it.to_string()),
+            transaction,
+            (producer, self.sequence),
+        );
         admin.ask(&Target::Leader(partition.clone()), &request).await?;
         self.sequence += values.len() as i32;
         Ok(())

@@ -65,7 +65,12 @@ pub async fn perform(scene: &Scene, client: &mut Client, planned: Transaction<'_
     }
 }
 
-async fn fill(scene: &Scene, client: &Client, operation: OperationId, planned: Transaction<'_>) -> Result<Called, Stop> {
+async fn fill(
+    scene: &Scene,
+    client: &Client,
+    operation: OperationId,
+    planned: Transaction<'_>,
+) -> Result<Called, Stop> {
     for (position, partitions) in planned.sends.iter().enumerate() {
         let mut result = client.send(operation, partitions).await?;
         if result.is_ok() && (position + 1 < planned.sends.len() || scene.case.has(Habit::AwaitedSends)) {

@@ -25,7 +25,8 @@ pub(super) struct Interleavings {
 impl Source for Interleavings {
     fn propose(&mut self, draw: &mut Draw<'_>, _: &mut Corpus) -> Result<Option<Trial>, String> {
         let space = draw.space;
-        let feature = space.profile.features.iter().find(|feature| feature.is_alone() && feature.time_after_load.is_none());
+        let feature =
+            space.profile.features.iter().find(|feature| feature.is_alone() && feature.time_after_load.is_none());
         let Some(feature) = feature.filter(|_| space.is_free("features") && !space.usual.deterministic) else {
             return Ok(None);
         };

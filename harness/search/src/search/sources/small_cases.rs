@@ -22,7 +22,8 @@ impl Source for SmallCases {
     fn propose(&mut self, draw: &mut Draw<'_>, _: &mut Corpus) -> Result<Option<Trial>, String> {
         let space = draw.space;
         let feature = space.profile.features.iter().find_map(|feature| Some((feature.name, feature.time_after_load?)));
-        let Some((name, after_load)) = feature.filter(|_| space.is_free("features") && !space.usual.deterministic) else {
+        let Some((name, after_load)) = feature.filter(|_| space.is_free("features") && !space.usual.deterministic)
+        else {
             return Ok(None);
         };
         // The faults of the nemesis need their share of the time.

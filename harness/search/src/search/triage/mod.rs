@@ -97,7 +97,9 @@ impl Search<'_> {
 
     /// Returns whether a trial needs the machine for itself, so that no other one may begin now.
     pub(super) fn awaits_quiet(&self) -> bool {
-        self.running.values().any(|trial| trial.needs_machine || matches!(trial.task, Task::Replay { is_alone: true, .. }))
+        self.running
+            .values()
+            .any(|trial| trial.needs_machine || matches!(trial.task, Task::Replay { is_alone: true, .. }))
             || !self.running.is_empty() && self.next_replay().is_some_and(|replay| replay.is_alone)
     }
 
