@@ -52,7 +52,7 @@ impl Settings {
         let mut features = Vec::new();
         if self.adapter.is_some() {
             features.push(Feature { time_after_load: Some(FINISH_TIME), ..feature(SMALL_CASES, SMALL_CASES, 0..=0) });
-            features.push(feature(LIBRARY, LIBRARY, 0..=1));
+            features.push(feature(LIBRARY, LIBRARY, 1..=1));
         }
         features.extend(Aim::ALL.iter().filter(|_| nodes > 1).map(|aim| feature(aim.feature(), "aim", 1..=1)));
         features
@@ -219,9 +219,9 @@ impl Auditor for Brokers {
         let (mut audit, servers) = (lock(&self.audit).clone(), self.servers.all());
         let mut examined = Vec::from_iter((servers.len() > 1).then(|| "the comparison of the replicas".to_owned()));
         let mut cases = 0;
-        if let Some((_, tally)) = self.explorer.as_ref().filter(|_| self.start.get().is_some()) {
+        if let (Some((_, tally)), Some(start)) = (&self.explorer, self.start.get()) {
             let tally = lock(tally);
-            tally.add_to(&mut audit, &servers[0].name, self.now());
+            tally.add_to(&mut audit, &servers[0].name, *start);
             cases = tally.judged();
             examined.insert(0, format!("{} of {}", plural(cases, "small case", "small cases"), tally.library));
         }

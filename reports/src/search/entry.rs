@@ -157,6 +157,8 @@ impl Member<'_> {
         let is_minimal = faults.len() == 1 || self.part().is_shrunk && faults.len() <= FEW_FAULTS;
         let doubt = if is_minimal { "" } else { "; it may not need them all" };
         let mut words = match faults.len() {
+            // A small case may have a fault of its own.
+            0 if self.case().observed.identity.case().is_some() => "without a nemesis".to_owned(),
             0 => "without a fault".to_owned(),
             1..=FEW_FAULTS => {
                 let names = Vec::from_iter(faults.iter().map(named)).join("; ");

@@ -60,7 +60,7 @@ fn each_mistake_of_a_library_has_its_own_violation() {
     let proved = [
         ("Lost Message", "produce with gzip", case("produce", "'gzip'", None)),
         ("G1a", "transact with gzip", case("transact", "'gzip'", None)),
-        ("Skipped Message", "read with small-fetches", case("read", "'small-fetches'", None)),
+        ("Skipped Message", "read of log 0 with small-fetches", case("read", "'small-fetches'", None)),
         ("Committed Offset", "consume with manual-commits", case("consume", "'manual-commits', 'large-polls'", None)),
         ("Never Copied", "copy with large-polls", case("copy", "'large-polls'", None)),
     ];

@@ -242,6 +242,9 @@ impl Case {
 impl fmt::Display for Case {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&name_of(self.scenario))?;
+        if self.scenario == Scenario::Read {
+            write!(f, " of log {}", self.log)?;
+        }
         if !self.habits.is_empty() {
             write!(f, " with {}", Vec::from_iter(self.habits.iter().map(name_of)).join(" and "))?;
         }

@@ -4,7 +4,7 @@ use super::case::{name_of, times};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use std::{fmt, time::Duration};
-use whitewater_protocols::{Answer, Code, RequestKind};
+use whitewater_protocols::{Access, Answer, Code, RequestKind};
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -130,20 +130,20 @@ impl Harm {
             let fits = move |name: &&&str| answer(Code::named(name).expect("a known code")).fits(kind);
             names.iter().filter(fits).map(|name| (*name).to_owned())
         };
+        // A request that decides what stays in a log or a group has more ways to go wrong.
+        let is_decisive = kind.access() == Access::ConditionalWrite;
         let mut harms = vec![
             (true, Harm::ResetAfter),
             (true, Harm::CutOff { span: Span::Delivery }),
             (false, Harm::SlowReply),
-            (false, Harm::Lag),
+            (is_decisive, Harm::Lag),
         ];
-        if kind.access() != whitewater_protocols::Access::Read {
-            let is_decisive = kind.access() == whitewater_protocols::Access::ConditionalWrite;
-            harms.extend(
-                (1..=STEPS_MAX).map(|steps| (steps == 1 || steps == 2 && is_decisive, Harm::LateRequest { steps })),
-            );
+        if kind.access() != Access::Read {
+            for steps in 1..=STEPS_MAX {
+                harms.push((steps == 1 || steps == 2 && is_decisive, Harm::LateRequest { steps }));
+            }
             harms.extend([Span::Once, Span::Session].map(|span| (false, Harm::ResetBefore { span })));
             harms.extend([Harm::CutOff { span: Span::Session }, Harm::Pause, Harm::Kill].map(|harm| (false, harm)));
-            harms.iter_mut().filter(|(_, harm)| *harm == Harm::Lag).for_each(|(is_first, _)| *is_first = is_decisive);
         }
         for (position, code) in fitting(&Code::BEFORE, Answer::Code).enumerate() {
             harms.push((position == 0 || !Code::RETRIABLE_BEFORE.contains(&&*code), Harm::CodeBefore { code }));

@@ -1,7 +1,7 @@
 //! Gathers the failed cases of one bug, and writes the smallest one down.
 
 use super::{alarm::Alarm, case::Case, scene::Report};
-use std::{fs, io};
+use std::{fs, io, time::Instant};
 use whitewater_engine::system::{Damage, Excuse};
 use whitewater_model::{
     mask::masked,
@@ -99,6 +99,7 @@ pub struct Finding {
     excerpt: Vec<String>,
     /// The paths of its trace and its history within the run's folder, or the reason why they are missing.
     files: Result<[String; 2], String>,
+    found: Instant,
 }
 
 impl Finding {
@@ -114,11 +115,16 @@ impl Finding {
         let lines = report.events.iter().map(|event| serde_json::to_string(event).expect("it has only JSON") + "\n");
         let files = save(CASE_EXTENSION, failed.case.text())
             .and_then(|_| Ok([save(TRACE_EXTENSION, report.trace.text())?, save(HISTORY_EXTENSION, lines.collect())?]));
-        Finding { failed, excerpt: report.trace.excerpt(), files: files.map_err(|error| error.to_string()) }
+        Finding {
+            failed,
+            excerpt: report.trace.excerpt(),
+            files: files.map_err(|error| error.to_string()),
+            found: Instant::now(),
+        }
     }
 
-    /// `others` are the failed cases of its group, which may include its own.
-    pub fn damage(&self, library: &str, node: &str, time: u64, others: &[Failed]) -> Damage {
+    /// `others` are the failed cases of its group, which may include its own. `start` is that of the workload.
+    pub fn damage(&self, library: &str, node: &str, start: Instant, others: &[Failed]) -> Damage {
         let Failed { case, alarm } = &self.failed;
         let mut explanation = vec![format!("In the scenario, {}.", case.scenario.words())];
         explanation.extend(case.fault.iter().map(|it| format!("The fault hits {}: {}.", it.place, it.harm)));
@@ -135,7 +141,7 @@ impl Finding {
             property: alarm.symptom.property(),
             excuse: Excuse::LostCommits,
             node: node.to_owned(),
-            time,
+            time: self.found.saturating_duration_since(start).as_nanos() as u64,
             summary: format!("{library}, {case}: {alarm}"),
             explanation,
             constructs: Some(case.constructs()),

@@ -7,19 +7,21 @@
 //! | --- | --- |
 //! | `case`, `fault`, `plan` | the cases, and their order |
 //! | `scenario/` | the steps of each scenario, which know no library |
-//! | `scene`, `client` | run one case, and call the library |
-//! | `proxy`, `traffic`, `response` | pass on the requests of its clients, count them, and inject the fault |
+//! | `scene`, `client`, `audit` | run one case, call the library, and read the logs without it |
+//! | `proxy`, `traffic`, `response`, `late` | pass on the requests of its clients, count them, and inject the fault |
 //! | `history`, `trace`, `alarm` | its records, and the decision about it |
 //! | `explorer`, `pool` | run many cases at a time, and repeat stalls alone |
 //! | `finding`, `tally` | report each bug once, and all that was not judged |
 
 mod alarm;
+mod audit;
 mod case;
 mod client;
 mod explorer;
 mod fault;
 mod finding;
 mod history;
+mod late;
 mod plan;
 mod pool;
 mod proxy;

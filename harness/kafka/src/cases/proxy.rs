@@ -10,7 +10,7 @@ use super::{
     trace::Importance,
     traffic::Treatment,
 };
-use crate::servers::Route;
+use crate::{admin::Code, servers::Route};
 use std::{
     collections::{BTreeMap, VecDeque},
     io,
@@ -24,9 +24,9 @@ use tokio::{
     sync::watch,
     time::{Instant, sleep, sleep_until, timeout},
 };
-use whitewater_model::lock;
+use whitewater_model::{future::BoxFuture, lock};
 use whitewater_protocols::{
-    Answer, End, Exchange, Plan, Request, RequestKind,
+    End, Exchange, Plan, Request, RequestKind,
     kafka::{self, KafkaExchange},
 };
 
@@ -90,11 +90,7 @@ impl Proxy {
         Ok(front)
     }
 
-    fn serve(
-        self: Arc<Self>,
-        client: TcpStream,
-        broker: SocketAddr,
-    ) -> whitewater_model::future::BoxFuture<'static, ()> {
+    fn serve(self: Arc<Self>, client: TcpStream, broker: SocketAddr) -> BoxFuture<'static, ()> {
         Box::pin(async move {
             // The end of the connection is a reset, whatever its cause.
             let _ = (client.set_zero_linger(), client.set_nodelay(true));
@@ -200,11 +196,11 @@ impl Connection {
         }
         match &begins {
             Some(Harm::Pause) => condition.send_modify(|it| it.paused_until = Some(Instant::now() + delay)),
-            Some(Harm::LateRequest { steps }) => scene.hold_request(*steps),
+            Some(Harm::LateRequest { steps }) => scene.late.hold(*steps),
             _ => {}
         }
         self.asked.insert(request.correlation, (request, delay));
-        self.exchange.go_on(answer.map(|answer: Answer| Plan::Fault(answer, 0)));
+        self.exchange.go_on(answer.map(|answer| Plan::Fault(answer, 0)));
         begins
     }
 
@@ -216,8 +212,7 @@ impl Connection {
         if let Some(code) = response::code(body, &request) {
             proxy.scene.traffic().note_response(api, code);
             let importance = if code.is_routine() { Importance::Routine } else { Importance::Notable };
-            let text =
-                if code == crate::admin::Code::NONE { format!("← {api}") } else { format!("← {api}: {code}") };
+            let text = if code == Code::NONE { format!("← {api}") } else { format!("← {api}: {code}") };
             proxy.scene.trace(&proxy.label, importance, text);
         }
         match response::redirected(body, &request, |host, port| proxy.redirect(host, port)) {
@@ -229,7 +224,7 @@ impl Connection {
     /// The requests behind the late one are lost.
     async fn deliver_late(mut self) -> io::Result<()> {
         let (proxy, mut bytes) = (Arc::clone(&self.proxy), vec![0; READ_BYTES]);
-        let _delivery = proxy.scene.await_release().await;
+        let _delivery = proxy.scene.late.await_release().await;
         proxy.scene.trace(&proxy.label, Importance::Fault, "the broker gets the late request".to_owned());
         self.exchange.give_up();
         self.broker.write_all(&std::mem::take(&mut self.exchange.output_mut().to_server)).await?;

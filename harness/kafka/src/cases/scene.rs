@@ -4,7 +4,8 @@ use super::{
     alarm::{self, Alarm, Goal, Symptom},
     case::{Case, Scenario},
     fault::{Phase, Place},
-    history::{History, OperationId, key},
+    history::{History, OperationId},
+    late::LateRequest,
     proxy::Proxy,
     scenario,
     trace::{Importance, Trace},
@@ -12,15 +13,11 @@ use super::{
 };
 use crate::{
     adapter::{Ability, Adapter, Broken},
-    admin::{
-        ALL_REPLICAS, Admin, Error, Partition, Target, batch,
-        message::{DeleteTopic, Fetch, InitProducerId, Produce},
-    },
-    load::pairs,
+    admin::{Admin, Error, Partition, Target, message::DeleteTopic},
     servers::{Route, Servers},
 };
 use serde::de::IgnoredAny;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 use std::{
     collections::{BTreeMap, BTreeSet},
     net::Ipv4Addr,
@@ -28,7 +25,6 @@ use std::{
     time::Duration,
 };
 use tokio::{
-    sync::watch,
     task::JoinSet,
     time::{Instant, sleep, timeout},
 };
@@ -41,8 +37,6 @@ use whitewater_model::{
 pub const INPUT: &str = "in";
 pub const OUTPUT: &str = "out";
 pub const PARTITIONS: i32 = 2;
-/// The auditor appends it to each partition. A read that reaches it has all earlier records, whoever the leader is by then.
-const LAST_VALUE: &str = "end";
 const PAUSE: Duration = Duration::from_millis(100);
 /// The time that the clients of a case get to close after its end.
 const CLOSE_LIMIT: Duration = Duration::from_secs(15);
@@ -97,26 +91,6 @@ pub struct Report {
     pub has_left_client: bool,
 }
 
-/// A request that a proxy holds back.
-#[derive(Clone, Copy, Default, PartialEq, Eq)]
-enum Late {
-    #[default]
-    None,
-    Waiting {
-        steps: u8,
-    },
-    Arriving,
-}
-
-/// Its drop says that the broker has got the late request.
-pub struct Delivery<'a>(&'a Scene);
-
-impl Drop for Delivery<'_> {
-    fn drop(&mut self) {
-        self.0.late.send_replace(Late::None);
-    }
-}
-
 #[derive(Default)]
 struct State {
     alarm: Option<Alarm>,
@@ -140,7 +114,7 @@ pub struct Scene {
     traffic: Mutex<Traffic>,
     trace: Mutex<Trace>,
     history: Mutex<History>,
-    late: watch::Sender<Late>,
+    pub late: LateRequest,
     state: Mutex<State>,
     /// `None` after the end, because each task holds the scene.
     tasks: Mutex<Option<JoinSet<()>>>,
@@ -182,7 +156,7 @@ pub async fn run(case: Case, number: u32, setting: Setting) -> Report {
         scene.note(stop);
     }
     let last_places = scene.traffic().last_places();
-    scene.release().await;
+    scene.late.release().await;
     let (has_closed, audited) = tokio::join!(scene.close_clients(), scene.audit(&mut admin));
     audited.unwrap_or_else(|stop| scene.note(stop));
     for topic in scene.topics() {
@@ -258,7 +232,7 @@ impl Scene {
         Partition::new(&self.topic(topic), index)
     }
 
-    fn topics(&self) -> &'static [&'static str] {
+    pub fn topics(&self) -> &'static [&'static str] {
         match self.case.scenario {
             Scenario::Produce | Scenario::Transact => &[OUTPUT],
             Scenario::Read | Scenario::Consume => &[INPUT],
@@ -270,6 +244,10 @@ impl Scene {
         let mut state = lock(&self.state);
         state.open.insert(name.to_owned(), Arc::clone(proxy));
         state.transactional_ids.extend(transactional_id.map(str::to_owned));
+    }
+
+    pub fn transactional_ids(&self) -> BTreeSet<String> {
+        lock(&self.state).transactional_ids.clone()
     }
 
     pub fn forget_client(&self, name: &str) {
@@ -312,38 +290,6 @@ impl Scene {
         Ok(())
     }
 
-    pub fn hold_request(&self, steps: u8) {
-        self.late.send_replace(Late::Waiting { steps });
-    }
-
-    pub fn holds_request(&self) -> bool {
-        *self.late.borrow() != Late::None
-    }
-
-    pub async fn await_release(&self) -> Delivery<'_> {
-        let _has_sender = self.late.subscribe().wait_for(|late| *late == Late::Arriving).await.is_ok();
-        Delivery(self)
-    }
-
-    /// Marks a place in a scenario at which a late request may arrive.
-    pub async fn step(&self) {
-        let late = *self.late.borrow();
-        match late {
-            Late::Waiting { steps: steps @ 2.. } => self.hold_request(steps - 1),
-            _ => self.release().await,
-        }
-    }
-
-    /// Lets a late request arrive now.
-    pub async fn release(&self) {
-        if self.holds_request() {
-            self.late.send_replace(Late::Arriving);
-            let mut late = self.late.subscribe();
-            let _may_be_lost =
-                timeout(CLOSE_LIMIT, async { late.wait_for(|it| *it == Late::None).await.is_ok() }).await;
-        }
-    }
-
     async fn create_topics(&self, admin: &mut Admin) -> Result<(), Stop> {
         for topic in self.topics() {
             admin.create_topic(&self.topic(topic), PARTITIONS).await?;
@@ -361,45 +307,6 @@ impl Scene {
             closing.spawn(async move { drop(adapter.call::<IgnoredAny>(&name, "close", json!({})).await) });
         }
         timeout(CLOSE_LIMIT, closing.join_all()).await.is_ok()
-    }
-
-    /// Ends all transactions, and reads the committed records of each partition.
-    async fn audit(&self, admin: &mut Admin) -> Result<(), Stop> {
-        let transactional_ids = lock(&self.state).transactional_ids.clone();
-        for id in &transactional_ids {
-            admin.ask(&Target::transaction(id), &InitProducerId(id)).await?;
-        }
-        let mut ends = Vec::new();
-        for (topic, index) in self.topics().iter().flat_map(|topic| (0..PARTITIONS).map(move |index| (*topic, index))) {
-            ends.push((topic, index, self.end_partition(admin, &self.partition(topic, index)).await?));
-        }
-        let process = self.history().new_process();
-        let (operation, mut logs) = (self.begin(process, "audit", Vec::new()), Map::new());
-        for (topic, index, end) in ends {
-            let partition = self.partition(topic, index);
-            let batches = admin.read(&Target::Leader(partition.clone()), &partition, end).await?;
-            if batches.last().is_none_or(|last| last.end < end) {
-                return Err(Stop::Spoiled("the auditor has not reached its own last record".to_owned()));
-            }
-            let mut records = batch::committed(batches);
-            records.retain(|record| record.value != LAST_VALUE);
-            logs.insert(key(topic, index), pairs(&records));
-        }
-        self.complete(operation, vec![json!(["audit", logs])]);
-        Ok(())
-    }
-
-    /// Returns an offset below which a partition has all its records and markers.
-    async fn end_partition(&self, admin: &mut Admin, partition: &Partition) -> Result<i64, Stop> {
-        let (leader, since) = (&Target::Leader(partition.clone()), self.now());
-        let offset = admin.ask(leader, &Produce::plain(partition, &[LAST_VALUE.to_owned()], ALL_REPLICAS)).await?;
-        loop {
-            let fetched = admin.ask(leader, &Fetch { partition, offset }).await?;
-            if fetched.stable_end > offset {
-                return Ok(fetched.high_watermark);
-            }
-            self.wait_for(Goal::EndOfTransactions, since).await?;
-        }
     }
 
     fn report(&self, last_places: Vec<Place>, has_left_client: bool) -> Report {

@@ -6,7 +6,10 @@ use super::{
     finding::{Failed, Finding, Group, gather},
     scene::Report,
 };
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Instant,
+};
 use whitewater_engine::system::Audit;
 use whitewater_model::{
     checker::Situation,
@@ -95,11 +98,13 @@ impl Tally {
         self.repeats.insert(group, finding);
     }
 
-    pub fn add_to(&self, audit: &mut Audit, node: &str, time: u64) {
+    pub fn add_to(&self, audit: &mut Audit, node: &str, start: Instant) {
         let violations = self.findings.iter().map(|(group, finding)| (finding, &self.violations[*group]));
         let repeats = self.repeats.iter().filter_map(|(group, it)| Some((it.as_ref()?, &self.suspects[*group])));
         for (finding, group) in violations.chain(repeats) {
-            let damage = finding.damage(&self.library, node, time, group.members());
+            let mut damage = finding.damage(&self.library, node, start, group.members());
+            // A case that has met the faults of the nemesis may not fail by itself.
+            damage.constructs.take_if(|_| self.has_faults);
             if !audit.damage.iter().any(|it| (it.property, &it.constructs) == (damage.property, &damage.constructs)) {
                 audit.damage.push(damage);
             }

@@ -15,7 +15,7 @@ pub struct Traffic {
     counts: BTreeMap<(Role, Phase, String), u32>,
     /// The time of the first hit.
     hit: Option<Duration>,
-    /// Whether the broker has told a producer that another one has taken its place.
+    /// Whether the broker has reason to think that another producer has taken the place of one.
     pub has_fenced: bool,
     /// Whether the broker has refused the commit of a member.
     pub has_refused_commit: bool,
@@ -91,7 +91,11 @@ impl Traffic {
             Harm::CodeAfter { code, .. } if is_first || lasts && aim.request == place.request => {
                 treatment.answer = Some(Answer::CodeAfter(named(code)));
             }
-            Harm::LateRequest { .. } if is_first => treatment.answer = Some(Answer::LateRequest),
+            Harm::LateRequest { .. } if is_first => {
+                treatment.answer = Some(Answer::LateRequest);
+                // The broker cannot tell this request from that of a successor.
+                self.has_fenced |= place.request == "InitProducerId transactional";
+            }
             _ => {}
         }
         treatment

@@ -93,18 +93,18 @@ impl Group<'_> {
                 self.feed(input, 0..PARTITIONS).await;
                 scene.wait_for(Goal::Consume(Role::Second), since).await?;
             }
-            scene.step().await;
+            scene.late.step().await;
             self.enter(Phase::Leave);
             // A member that does not close raises its own alarm.
             while !lock(&self.progress).closed.contains(&Role::Second) {
                 self.feed(input, 0..PARTITIONS).await;
                 sleep(scene.case.pause().max(FEED_INTERVAL / 10)).await;
             }
-            scene.step().await;
+            scene.late.step().await;
         }
         self.await_first(input, input.ends.clone()).await?;
-        if scene.holds_request() {
-            scene.release().await;
+        if scene.late.is_held() {
+            scene.late.release().await;
             self.await_first(input, input.ends.clone()).await?;
         }
         if scene.case.commits_automatically() {
@@ -122,7 +122,7 @@ impl Group<'_> {
             let done = lock(&self.progress).done.get(&Role::First).cloned().unwrap_or_default();
             let behind = Vec::from_iter((0..PARTITIONS).filter(|index| done.get(index) <= goal.get(index)));
             if behind.is_empty() {
-                self.scene.step().await;
+                self.scene.late.step().await;
                 return Ok(());
             }
             if done != known {
@@ -204,7 +204,7 @@ impl Group<'_> {
         let partitions = Vec::from_iter(polled.0.iter().map(|(partition, _)| *partition));
         let planned = Transaction { sends: &[&partitions], offsets: Some(&offsets), commits };
         let ending = transaction::perform(scene, client, planned).await?;
-        scene.step().await;
+        scene.late.step().await;
         let has_committed = commits && ending == Ending::AsPlanned;
         if !has_committed && ending != Ending::Replaced {
             client.rewind().await?;

@@ -27,7 +27,7 @@ pub async fn play(scene: &Arc<Scene>) -> Result<(), Stop> {
     for round in 0.. {
         scene.enter(PHASES[round.min(PHASES.len() - 1)]);
         // The round after a late request shows whether that has done harm.
-        let may_be_last = round >= PHASES.len() && !scene.holds_request();
+        let may_be_last = round >= PHASES.len() && !scene.late.is_held();
         let count = if scene.case.has(Habit::LargeBatches) && round < PHASES.len() { MANY_RECORDS } else { 6 };
         let partitions = Vec::from_iter(PARTITIONS_OF_ROUND.into_iter().cycle().take(count));
         let has_worked = if goal == Goal::Send {
@@ -37,10 +37,10 @@ pub async fn play(scene: &Arc<Scene>) -> Result<(), Stop> {
             let planned = Transaction { sends: &[first, second], offsets: None, commits: round != ABORTED_ROUND };
             transaction::perform(scene, &mut client, planned).await? == Ending::AsPlanned
         };
-        scene.step().await;
+        scene.late.step().await;
         if !has_worked {
             scene.wait_for(goal, since).await?;
-        } else if may_be_last && !scene.holds_request() {
+        } else if may_be_last && !scene.late.is_held() {
             break;
         } else {
             since = scene.now();

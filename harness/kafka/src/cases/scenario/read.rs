@@ -52,7 +52,7 @@ pub async fn play(scene: &Arc<Scene>) -> Result<(), Stop> {
             Some(_) if scene.now() < 2 * scene.setting.patience => since = scene.now(),
             _ => scene.wait_for(Goal::Consume(Role::First), since).await?,
         }
-        scene.step().await;
+        scene.late.step().await;
         sleep(scene.case.pause() / 10).await;
     }
 }

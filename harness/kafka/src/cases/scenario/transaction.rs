@@ -76,7 +76,7 @@ async fn fill(
         if result.is_ok() && (position + 1 < planned.sends.len() || scene.case.has(Habit::AwaitedSends)) {
             result = client.flush(operation).await?.1;
         }
-        scene.step().await;
+        scene.late.step().await;
         if result.is_err() {
             return Ok(result);
         }

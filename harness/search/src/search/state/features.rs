@@ -138,7 +138,7 @@ mod tests {
 
     #[test]
     fn few_trials_cover_all_pairs() {
-        let feature = |name| Feature { name, group: Group { name: "", per_run: 1..=4 }, not_with: &[] };
+        let feature = |name| Feature::new(name, Group { name: "", per_run: 1..=4 });
         let offered = Vec::from_iter("a b c d e f g h i j".split(' ').map(feature));
         let mut coverage = FeatureCoverage::default();
         coverage.list(&offered);

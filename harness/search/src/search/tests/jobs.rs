@@ -36,7 +36,7 @@ fn triage_leaves_the_second_trial_to_the_sources_although_many_more_would_fit() 
 #[test]
 fn the_third_trial_of_a_system_with_features_has_faults() {
     let (mut variants, _) = variants(&["kill"]);
-    let feature = Feature { name: "merge", group: Group { name: "append", per_run: 1..=1 }, not_with: &[] };
+    let feature = Feature::new("merge", Group { name: "append", per_run: 1..=1 });
     variants.spaces[0].profile.features.push(feature);
     with_search(&variants, Measurements { jobs: 4, ..measurements() }, |search| {
         search.sources = vec!["contention".to_owned(), "episodes".to_owned()];

@@ -1,0 +1,58 @@
+//! Reads the logs at the end of a case, without the library.
+
+use super::{
+    alarm::Goal,
+    history::key,
+    scene::{PARTITIONS, Scene, Stop},
+};
+use crate::{
+    admin::{
+        ALL_REPLICAS, Admin, Partition, Target, batch,
+        message::{Fetch, InitProducerId, Produce},
+    },
+    load::pairs,
+};
+use serde_json::{Map, json};
+
+/// The auditor appends it to each partition. A read that reaches it has all earlier records, whoever the leader is by then.
+const LAST_VALUE: &str = "end";
+
+impl Scene {
+    /// Ends all transactions, and reads the committed records of each partition.
+    pub async fn audit(&self, admin: &mut Admin) -> Result<(), Stop> {
+        for id in &self.transactional_ids() {
+            admin.ask(&Target::transaction(id), &InitProducerId(id)).await?;
+        }
+        let mut ends = Vec::new();
+        for (topic, index) in self.topics().iter().flat_map(|topic| (0..PARTITIONS).map(move |index| (*topic, index))) {
+            ends.push((topic, index, self.end_partition(admin, &self.partition(topic, index)).await?));
+        }
+        let process = self.history().new_process();
+        let (operation, mut logs) = (self.begin(process, "audit", Vec::new()), Map::new());
+        for (topic, index, end) in ends {
+            let partition = self.partition(topic, index);
+            let batches = admin.read(&Target::Leader(partition.clone()), &partition, end).await?;
+            if batches.last().is_none_or(|last| last.end < end) {
+                return Err(Stop::Spoiled("the auditor has not reached its own last record".to_owned()));
+            }
+            let mut records = batch::committed(batches);
+            records.retain(|record| record.value != LAST_VALUE);
+            logs.insert(key(topic, index), pairs(&records));
+        }
+        self.complete(operation, vec![json!(["audit", logs])]);
+        Ok(())
+    }
+
+    /// Returns an offset below which a partition has all its records and markers.
+    async fn end_partition(&self, admin: &mut Admin, partition: &Partition) -> Result<i64, Stop> {
+        let (leader, since) = (&Target::Leader(partition.clone()), self.now());
+        let offset = admin.ask(leader, &Produce::plain(partition, &[LAST_VALUE.to_owned()], ALL_REPLICAS)).await?;
+        loop {
+            let fetched = admin.ask(leader, &Fetch { partition, offset }).await?;
+            if fetched.stable_end > offset {
+                return Ok(fetched.high_watermark);
+            }
+            self.wait_for(Goal::EndOfTransactions, since).await?;
+        }
+    }
+}
