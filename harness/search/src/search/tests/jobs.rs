@@ -38,9 +38,23 @@ fn the_third_trial_of_a_system_with_features_has_faults() {
     let (mut variants, _) = variants(&["kill"]);
     let feature = Feature::new("merge", Group { name: "append", per_run: 1..=1 });
     variants.spaces[0].profile.features.push(feature);
+    variants.spaces[0].profile.speaks_sql = true;
     with_search(&variants, Measurements { jobs: 4, ..measurements() }, |search| {
         search.sources = vec!["contention".to_owned(), "episodes".to_owned()];
         let have_faults = iter::from_fn(|| search.propose().unwrap()).map(|trial| !trial.faults.is_empty());
         assert_eq!(Vec::from_iter(have_faults), [false, false, true, false]);
+    });
+}
+
+#[test]
+fn small_cases_come_first_have_the_machine_and_leave_half_of_the_time_to_faults() {
+    let (mut variants, _) = variants(&["kill"]);
+    let feature = Feature::new("cases", Group { name: "cases", per_run: 0..=0 });
+    variants.spaces[0].profile.features.push(Feature { time_after_load: Some(HOUR / 4), ..feature });
+    with_search(&variants, Measurements { jobs: 4, ..measurements() }, |search| {
+        let trials = Vec::from_iter(iter::from_fn(|| search.propose().unwrap()));
+        let [trial] = &trials[..] else { panic!("{} trials run at a time", trials.len()) };
+        assert_eq!(trial.test.features, ["cases"]);
+        assert!((HOUR / 5..HOUR / 4).contains(&Duration::from_millis(trial.test.time_limit_ms)));
     });
 }
