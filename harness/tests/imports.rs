@@ -475,6 +475,7 @@ const NAMES_ALLOWED: &[(&str, &str)] = &[
     ("checker/src/linearizability/specification.rs", "call"),
     ("checker/src/objects/multi_register.rs", "hold"),
     ("harness/engine/src/monitor/decoder.rs", "connection"),
+    ("harness/kafka/src/cases/history.rs", "lost"),
     ("harness/systems/src/protocol/http/response.rs", "connection"),
     // Stored runs and programs of others may lack the fields that replace these names.
     ("checker/src/history/processes.rs", "disk membership pause restart transfer upgrade"),

@@ -25,7 +25,7 @@ pub enum Error {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Code(pub i16);
 
-const NAMES: [(i16, &str); 32] = [
+const NAMES: [(i16, &str); 33] = [
     (-1, "UNKNOWN_SERVER_ERROR"),
     (1, "OFFSET_OUT_OF_RANGE"),
     (2, "CORRUPT_MESSAGE"),
@@ -51,6 +51,7 @@ const NAMES: [(i16, &str); 32] = [
     (49, "INVALID_PRODUCER_ID_MAPPING"),
     (51, "CONCURRENT_TRANSACTIONS"),
     (59, "UNKNOWN_PRODUCER_ID"),
+    (69, "GROUP_ID_NOT_FOUND"),
     (79, "MEMBER_ID_REQUIRED"),
     (87, "INVALID_RECORD"),
     (88, "UNSTABLE_OFFSET_COMMIT"),
@@ -66,6 +67,7 @@ impl Code {
     pub const NO_LEADER: Code = Code(5);
     pub const FEW_REPLICAS: Code = Code(19);
     pub const TOPIC_EXISTS: Code = Code(36);
+    pub const UNKNOWN_GROUP: Code = Code(69);
 
     /// Returns whether it tells a producer that another one has taken its place.
     pub fn is_fencing(self) -> bool {

@@ -304,10 +304,12 @@ impl Message for OffsetFetch<'_> {
             });
             topic.end().and(partitions)
         })?;
-        unless_error(body, |_| match *topics.first()?.first()? {
+        let result = unless_error(body, |_| match *topics.first()?.first()? {
             (offset, Code::NONE) => Some(Ok((offset >= 0).then_some(offset))),
             (_, code) => Some(Err(code)),
-        })
+        })?;
+        // Some servers say this of a group without a commit.
+        Some(if result == Err(Code::UNKNOWN_GROUP) { Ok(None) } else { result })
     }
 }
 
