@@ -14,7 +14,8 @@ use crate::{
 };
 use serde_json::{Map, json};
 
-/// The auditor appends it to each partition. A read that reaches it has all earlier records, whoever the leader is by then.
+/// The value of the record that the auditor appends to each partition. A new leader may show too short a log at first, so the
+/// auditor reads up to this record.
 const LAST_VALUE: &str = "end";
 
 impl Scene {
