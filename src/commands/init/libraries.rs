@@ -7,7 +7,7 @@ pub const EXAMPLE: Example = Example {
     name: "kafka",
     test: "search --budget 5m",
     system_name: "kafka.toml",
-    // It follows the built-in file.
+    // `with_adapter` appends this text to the built-in file.
     system: text!("kafka/library.toml"),
     files: &[File { path: "pom.xml", text: text!("kafka/pom.xml"), purpose: "names the release of Kafka" }],
     preparation: Some(Preparation::Command("mvn -q -f ./pom.xml dependency:copy-dependencies")),

@@ -45,7 +45,7 @@ const DELAY_MAX: Duration = Duration::from_millis(25);
 const DELAY_ALONE_MAX: Duration = times::REQUEST.checked_div(3).expect("it is not 0");
 /// The time that the running cases get after the load. Most need less.
 const GRACE: Duration = Duration::from_secs(12);
-/// Each needs a process, and they all run at the same time.
+/// The number of groups that are repeated at a time. Each group needs a process of the adapter.
 const REPEATS_MAX: usize = 16;
 /// The number of runs with which a failure is repeated, or a stored case is tried.
 const COPIES: usize = 3;
@@ -66,7 +66,7 @@ pub struct Explorer {
     seed: u64,
     pool: Pool,
     tally: Arc<Mutex<Tally>>,
-    /// Those of the library that the broker can serve.
+    /// The abilities of the library that the broker can serve.
     abilities: Arc<BTreeSet<Ability>>,
     plan: Option<Plan>,
     tasks: JoinSet<Report>,
@@ -237,7 +237,8 @@ impl Explorer {
                 tally.suspects[group].has_place_for(&Failed { case: report.case.clone(), alarm: alarm.clone() })
             };
             let repeat = alarms(&reports).find(|(report, alarm)| is_same(report, alarm));
-            if repeat.is_some() || reports.iter().any(|report| report.doubt.is_none()) {
+            // A run without a verdict, or with another failure, leaves the group undecided.
+            if repeat.is_some() || reports.iter().all(|report| report.doubt.is_none() && report.alarms.is_empty()) {
                 tally.add_repeat(group, repeat.map(|(report, alarm)| Finding::new(&self.run, report, alarm)));
             }
             for (report, alarm) in alarms(&reports).filter(|(_, alarm)| !alarm.symptom.depends_on_time()) {

@@ -19,7 +19,7 @@ enum State {
 #[derive(Default)]
 pub struct LateRequest(watch::Sender<State>);
 
-/// Its drop says that the broker has got the request.
+/// A proxy drops this guard when the broker has got the request.
 pub struct Delivery<'a>(&'a LateRequest);
 
 impl Drop for Delivery<'_> {

@@ -77,7 +77,7 @@ impl From<Broken> for Stop {
 
 #[derive(Clone)]
 pub struct Report {
-    /// It has no fault if that has hit no request.
+    /// The case, without its fault if that has hit no request.
     pub case: Case,
     pub has_missed: bool,
     /// At most one violation, and then at most one alarm that depends on time.

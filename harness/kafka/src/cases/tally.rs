@@ -46,7 +46,7 @@ pub struct Tally {
     pub suspects: Vec<Group>,
     /// For each group of those that has run alone: its failure there, if it had one.
     repeats: BTreeMap<usize, Option<Finding>>,
-    /// Those that were not judged, because a nemesis was active.
+    /// The number of the stalls and errors that were not judged, because a nemesis was active.
     excused: u64,
 }
 
@@ -149,7 +149,10 @@ impl Tally {
             let (judged, library) = (cases(self.judged()), &self.library);
             let of_first =
                 if first > 0 { format!(", {} of them of the first rank", count(first)) } else { String::new() };
-            notes.push(format!("{judged} of {library} ran, and {} are left{of_first}", count(all + self.unfinished)));
+            notes.push(format!("{judged} of {library} ran, and {} are left{of_first}", count(all)));
+        }
+        if self.unfinished > 0 {
+            notes.push(format!("{} had not ended with the run, and had no verdict", cases(self.unfinished)));
         }
         if let Some(first) = self.failed_controls.iter().min_by_key(|case| case.size()) {
             let controls = plural(self.failed_controls.len() as u64, "control", "controls");

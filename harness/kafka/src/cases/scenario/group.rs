@@ -34,7 +34,7 @@ const ABORTED_TRANSACTION: u32 = 1;
 struct Progress {
     /// The highest offsets that the members have polled.
     polled: Offsets,
-    /// Those that each one has processed. A copy counts when its transaction has committed.
+    /// The highest offsets that each member has processed. A copy counts when its transaction has committed.
     done: BTreeMap<Role, Offsets>,
     closed: BTreeSet<Role>,
 }
