@@ -18,10 +18,14 @@ pub fn parse(text: &str) -> Option<Value> {
     }
     let sign = if text.starts_with('-') { "-" } else { "" };
     let text = text.strip_prefix(['-', '+']).unwrap_or(text);
+    // A history has millions of words, which need none of the following work.
+    if !text.starts_with(|first: char| first.is_ascii_digit()) {
+        return None;
+    }
     let (mantissa, exponent) = text.split_once(['e', 'E']).unwrap_or((text, "0"));
     let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
     let all = [whole, fraction].concat();
-    if whole.is_empty() || !all.bytes().all(|digit| digit.is_ascii_digit()) {
+    if !all.bytes().all(|digit| digit.is_ascii_digit()) {
         return None;
     }
     let zeros = all.len() - all.trim_end_matches('0').len();

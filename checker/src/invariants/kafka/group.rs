@@ -252,7 +252,13 @@ impl Group {
         let later = partition.steps.iter().zip(&self.reaches).skip(sighting.step);
         let concurrent = later.take_while(|((at, _), _)| !history.is_before(sighting.last, *at));
         let reached = concurrent.filter(|((at, _), _)| *at != sighting.last).map(|(_, it)| *it).fold(reached, i64::max);
-        let Some(entry) = log.between(reached, sighting.offset).first() else { return };
+        let Some(entry) = log.between(reached, sighting.offset).first() else {
+            // Markers and aborted records may fill the log up to there.
+            if sighting.offset > reached.max(log.end()) {
+                findings.allow("committed_offsets_beyond_the_last_record");
+            }
+            return;
+        };
         if history.may_hide_records(since, sighting.last) {
             return findings.allow("skips_after_a_poll_without_an_answer");
         }

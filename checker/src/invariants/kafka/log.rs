@@ -50,6 +50,11 @@ impl<'a> Log<'a> {
         &self.records[first..end]
     }
 
+    /// Returns the offset after the last record that each consumer has to get.
+    pub fn end(&self) -> i64 {
+        self.records.last().map_or(0, |last| last.record.offset.saturating_add(1))
+    }
+
     pub fn shown(&self, entry: &Entry<'_>) -> Shown {
         match entry.record.send {
             Some(send) if !entry.is_read => self.partition.shown_send(&self.partition.sends[send]),

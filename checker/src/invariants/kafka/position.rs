@@ -1,5 +1,6 @@
 //! A consumer gets the records of a partition in their order, and each once, for as long as it keeps that partition. If an
-//! operation does not succeed, the consumer goes back to where it was before.
+//! operation does not succeed, the consumer goes back to where it was before. It gets no record of a partition that it has
+//! given up.
 
 use super::{
     findings::Findings,
@@ -22,6 +23,8 @@ struct Consumer<'a> {
     position: Option<Position<'a>>,
     /// Whether it has told of the rebalance in which it got the partition. It then tells of the next one, too.
     reports_rebalances: bool,
+    /// The operation in which it has given the partition up, unless it has got it again.
+    left: Option<At>,
 }
 
 pub fn check<'a>(log: &Log<'a>, findings: &mut Findings<'a>) {
@@ -36,6 +39,9 @@ pub fn check<'a>(log: &Log<'a>, findings: &mut Findings<'a>) {
         for (poll, (_, step)) in (first..).zip(steps) {
             match step {
                 Step::Poll { records, is_subscribed } => {
+                    if let (Some(left), Some(record), true) = (consumer.left, records.first(), is_subscribed) {
+                        accuse_former_owner(log, left, (at, record), findings);
+                    }
                     for record in records {
                         let next = Position { record, poll };
                         if let Some(before) = position.replace(next).filter(|it| it.poll == poll || !has_moved) {
@@ -46,10 +52,16 @@ pub fn check<'a>(log: &Log<'a>, findings: &mut Findings<'a>) {
                         }
                     }
                 }
-                Step::Assigned { .. } | Step::Revoked | Step::Left | Step::Rewound => {
-                    consumer.reports_rebalances |= matches!(step, Step::Assigned { .. });
+                Step::Assigned { .. } => {
+                    *consumer = Consumer { reports_rebalances: true, ..Consumer::default() };
+                    position = None;
+                }
+                Step::Revoked | Step::Left => {
+                    let is_certain = consumer.reports_rebalances && history.operations[at].outcome == Outcome::Ok;
+                    consumer.left = is_certain.then_some(at);
                     (position, consumer.position) = (None, None);
                 }
+                Step::Rewound => (position, consumer.position) = (None, None),
                 Step::Moved | Step::Commit { .. } | Step::Committed { .. } => {}
             }
         }
@@ -60,6 +72,19 @@ pub fn check<'a>(log: &Log<'a>, findings: &mut Findings<'a>) {
         }
         first += steps.len();
     }
+}
+
+fn accuse_former_owner<'a>(log: &Log<'a>, left: At, (at, record): (At, &Polled<'a>), findings: &mut Findings<'a>) {
+    let Log { history, partition, .. } = *log;
+    // A poll without an answer may have got the partition again.
+    if history.may_hide_records(history.operations[left].call_time, at) {
+        return findings.allow("polls_of_a_partition_that_was_given_up");
+    }
+    findings.accuse(partition, Property::TwoOwners, || {
+        let (process, offset) = (history.operations[at].process, record.offset);
+        let what = format!("process {process} polled offset {offset} after it had given the partition up");
+        (what, vec![(left, format!("give {} up", partition.name)), partition.shown_read(at, record)])
+    });
 }
 
 /// `has_kept` says that the consumer cannot have lost the partition between the two records.

@@ -200,6 +200,13 @@ impl<'a> Reader<'a> {
         for (name, pairs) in logs {
             let (key, Some(records)) = (self.named(name), records(pairs)) else { return Ok(None) };
             let is_ok = self.history.operations[at].outcome == Outcome::Ok;
+            // Two values at one offset are a violation, and no mistake of form.
+            let is_disorder = |[one, next]: &&[Polled<'_>; 2]| {
+                one.offset > next.offset || (one.offset, one.value) == (next.offset, next.value)
+            };
+            if let Some([_, next]) = records.array_windows().find(is_disorder) {
+                return Err(format!("the offsets in the audit of `{name}` have to rise, but {} does not", next.offset));
+            }
             if is_ok && self.history.partitions[key].audit.replace((at, records)).is_some() {
                 return Err(format!("`{name}` has a second audit; record the earlier one as a `poll`"));
             }

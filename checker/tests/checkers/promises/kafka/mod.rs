@@ -134,6 +134,34 @@ fn only_a_clean_handover_forbids_repeats() {
 }
 
 #[test]
+fn a_member_gets_no_record_of_a_partition_that_it_has_given_up() {
+    let between = |step: &str| {
+        format!("0 ok poll [[:assigned [7] 1] [:poll {{7 [[0 :a]]}}]]\n{step}\n0 ok poll [[:poll {{7 [[2 :b]]}}]]")
+    };
+    for step in ["0 ok poll [[:revoked [7]]]", "0 ok poll [[:lost [7]]]", "0 ok subscribe [8]"] {
+        assert_after_sends(&between(step), &["Two Owners"]);
+    }
+    for step in [
+        "0 ok poll [[:revoked [7]] [:assigned [7] 2]]",
+        "0 ok poll [[:revoked [8]]]",
+        "0 ok poll [[:revoked [7]]]\n0 ok assign [7]",
+        "0 fail subscribe [8]",
+    ] {
+        assert_after_sends(&between(step), &[]);
+    }
+}
+
+#[test]
+fn a_committed_offset_beyond_the_last_record_is_counted() {
+    let summary = |offset: i64| {
+        let polled = "0 ok send [[:send :x [0 :a]]]\n1 ok poll [[:poll {:x [[0 :a]]}]]";
+        judge(Kafka::default(), history(&format!("{polled}\n2 ok audit [[:committed {{:x {offset}}}]]"))).summary
+    };
+    assert!(summary(9).ends_with("allowed: committed offsets beyond the last record (1)"), "{}", summary(9));
+    assert!(!summary(1).contains("allowed"), "{}", summary(1));
+}
+
+#[test]
 fn a_commit_may_arrive_late_unless_it_was_sent_once() {
     let commits = |first: &str| format!("{first}\n1 ok commit [[:commit {{7 5}}]]\n2 ok audit [[:committed {{7 2}}]]");
     assert_after_sends(&commits("0 ok commit [[:commit {7 2} :once]]"), &["Committed Offset"]);
@@ -237,9 +265,13 @@ fn a_second_audit_cannot_hide_the_first() {
 
 #[test]
 fn a_history_of_another_form_is_not_judged() {
-    for text in
-        ["0 ok send [:x 1]", "0 ok read nil", "0 ok poll [[:poll {:x [3]}]]", "0 ok send [[:send :x 1] [:send :x 1]]"]
-    {
+    for text in [
+        "0 ok send [:x 1]",
+        "0 ok read nil",
+        "0 ok poll [[:poll {:x [3]}]]",
+        "0 ok send [[:send :x 1] [:send :x 1]]",
+        "0 ok audit [[:audit {:x [[0 :a] [0 :a]]}]]",
+    ] {
         let result = judge(Kafka::default(), history(text));
         assert!(result.verdict == Verdict::Unknown && result.summary.starts_with("event 0: "), "{result:?}");
     }
