@@ -147,9 +147,7 @@ func (c *franzClient) consumerOptions(times times) []kgo.Opt {
 	case "cooperative":
 		options = append(options, kgo.Balancers(kgo.CooperativeStickyBalancer()))
 	case "server":
-		// Up to 1.22, this key does the same as kgo.ServerSideBalancer(), which 1.20 lacks. Later versions need that.
-		optIn := context.WithValue(context.Background(), "opt_in_kafka_next_gen_balancer_beta", true)
-		options = append(options, kgo.WithContext(optIn))
+		options = append(options, kgo.Balancers(kgo.StickyBalancer()), kgo.ServerSideBalancer())
 	}
 
 	if c.consumer.AutoCommit {

@@ -43,6 +43,7 @@ pub struct Settings {
     pub port: u16,
     /// Whether a send of the load waits only for the leader.
     pub awaits_only_leader: bool,
+    pub replicas_max: usize,
     pub adapter: Option<AdapterCommand>,
 }
 
@@ -86,7 +87,8 @@ impl Brokers {
     pub fn new(settings: Settings, test: &RunSpec, run: &RunDir, start_limit: Duration) -> Brokers {
         let has = |feature: &str| test.features.iter().any(|name| name == feature);
         let mode = [(SMALL_CASES, Mode::Exploring), (LIBRARY, Mode::BesideFaults)].into_iter().find(|it| has(it.0));
-        let servers = Arc::new(Servers::new(settings.port, HostNames::of(test, &test.conventions())));
+        let host_names = HostNames::of(test, &test.conventions());
+        let servers = Arc::new(Servers::new(settings.port, settings.replicas_max, host_names));
         let command = settings.adapter.clone().filter(|_| mode.is_some() || !test.cases.is_empty());
         let explorer = command.map(|command| {
             let explorer = Explorer::new(&servers, run, test.seed, command, start_limit);

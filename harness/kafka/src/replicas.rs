@@ -24,7 +24,7 @@ pub struct Difference {
 pub enum Comparison {
     Same,
     Different(Difference),
-    /// These replicas have not got in sync or have not answered in time, with the reason.
+    /// The reason why a replica was not compared: it has not got in sync, or has not answered in time.
     Incomplete(String),
 }
 
@@ -109,5 +109,98 @@ fn described(batch: &Batch) -> String {
             format!("{:?} at offset {}", first.value, first.offset)
         }
         _ => format!("no record before offset {}", batch.end),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{
+        admin::{batch, message::Message},
+        servers::{Server, Servers},
+    };
+    use std::{
+        io::{self, Read, Write},
+        net::{IpAddr, TcpListener, TcpStream},
+        sync::Arc,
+        thread,
+    };
+    use whitewater_protocols::kafka::wire::Writer;
+
+    const NAMES: [&str; 2] = ["n1", "n2"];
+
+    /// A broker whose partitions all have these values. The first broker leads them.
+    #[derive(Clone, Copy)]
+    struct Broker {
+        ports: [u16; 2],
+        in_sync: i32,
+        values: &'static [&'static str],
+    }
+
+    impl Broker {
+        fn serve(self, mut stream: TcpStream) -> io::Result<()> {
+            loop {
+                let mut size = [0; 4];
+                stream.read_exact(&mut size)?;
+                let mut request = vec![0; u32::from_be_bytes(size) as usize];
+                stream.read_exact(&mut request)?;
+                let mut response = Writer { bytes: request[4..8].to_vec(), is_flexible: false };
+                if request[..2] == Metadata::KEY.to_be_bytes() {
+                    self.write_layout(response.int(0));
+                } else {
+                    self.write_log(response.int(0));
+                }
+                stream.write_all(&response.frame())?;
+            }
+        }
+
+        fn write_layout(self, body: &mut Writer) {
+            body.count(NAMES.len());
+            for (id, (name, port)) in (0..).zip(NAMES.into_iter().zip(self.ports)) {
+                body.int(id).string(name.as_bytes()).int(port.into()).null_string();
+            }
+            body.null_string().int(0).count(1).short(0).string(TOPIC.as_bytes()).raw(&[0]).count(PARTITIONS as usize);
+            for index in 0..PARTITIONS {
+                body.short(0).int(index).int(0).count(2).int(0).int(1).count(self.in_sync as usize);
+                (0..self.in_sync).for_each(|id| _ = body.int(id));
+            }
+        }
+
+        fn write_log(self, body: &mut Writer) {
+            let mut log = Vec::new();
+            for (offset, value) in (0_i64..).zip(self.values) {
+                log.extend(offset.to_be_bytes());
+                log.extend(&batch::encode(&[(*value).to_owned()], None, 0)[8..]);
+            }
+            let end = self.values.len() as i64;
+            body.short(0).int(0).count(1).string(TOPIC.as_bytes()).count(1).int(0).short(0);
+            body.long(end).long(end).long(0).count(0).int(-1).count(log.len()).raw(&log);
+        }
+    }
+
+    async fn compared(in_sync: i32, of_follower: &'static [&'static str]) -> String {
+        let host = IpAddr::from([127, 0, 0, 1]);
+        let listeners = NAMES.map(|_| TcpListener::bind((host, 0)).unwrap());
+        let ports = listeners.each_ref().map(|listener| listener.local_addr().unwrap().port());
+        for (listener, values) in listeners.into_iter().zip([&["a", "b"], of_follower]) {
+            let broker = Broker { ports, in_sync, values };
+            thread::spawn(move || listener.incoming().flatten().for_each(|stream| _ = broker.serve(stream)));
+        }
+        let servers = Arc::new(Servers::new(ports[0], 2, Default::default()));
+        NAMES.iter().for_each(|name| servers.add(Server { name: (*name).to_owned(), client: host, control: host }));
+        match compare_all(&mut Admin::new(&servers, Route::Control, 0, Duration::ZERO)).await {
+            Comparison::Same => "same".to_owned(),
+            Comparison::Different(difference) => difference.sentence,
+            Comparison::Incomplete(reason) => format!("incomplete: {reason}"),
+        }
+    }
+
+    #[tokio::test]
+    async fn only_a_follower_in_sync_with_another_record_below_the_watermark_differs() {
+        let difference =
+            r#"n2 is in sync for partition 0, but has "x" at offset 1 where its leader has "b" at offset 1"#;
+        assert_eq!(compared(2, &["a", "x"]).await, difference);
+        assert_eq!(compared(2, &["a", "b", "x"]).await, "same");
+        assert_eq!(compared(1, &["a", "x"]).await, "incomplete: partition 4: the broker 1 is not in sync");
     }
 }

@@ -34,13 +34,15 @@ impl Server {
 pub(crate) struct Servers {
     /// The port for the first connection of a client.
     pub port: u16,
+    /// The number of replicas of a new topic, if there are enough servers.
+    pub replicas_max: usize,
     host_names: HostNames,
     started: Mutex<Vec<Server>>,
 }
 
 impl Servers {
-    pub fn new(port: u16, host_names: HostNames) -> Servers {
-        Servers { port, host_names, started: Mutex::default() }
+    pub fn new(port: u16, replicas_max: usize, host_names: HostNames) -> Servers {
+        Servers { port, replicas_max, host_names, started: Mutex::default() }
     }
 
     pub fn add(&self, server: Server) {

@@ -17,6 +17,8 @@ class Mistaken(Librdkafka):
         self.has_large_polls = consumer.get("records_max", 0) > 2
         self.assignor = consumer.get("assignor")
         self.is_reader = consumer.get("fetch_bytes", 1000) < 1000
+        if self.has_large_polls:
+            consumer["auto_commit"] = False
         super().open(request)
 
     def send(self, request):

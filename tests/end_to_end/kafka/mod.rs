@@ -71,6 +71,7 @@ fn each_mistake_of_a_library_has_its_own_violation() {
         ("No Needless Error", "transact with lz4", case("transact", "'lz4'", None)),
         ("Same Client Works", "produce with snappy", case("produce", "'snappy'", reset)),
         ("No Stall", "consume with short-polls", case("consume", "'short-polls'", None)),
+        ("Repeated Message", "consume with large-polls", case("consume", "'large-polls'", None)),
         ("Member Stays", "consume with cooperative", case("consume", "'cooperative-assignor'", None)),
     ];
     let correct = [

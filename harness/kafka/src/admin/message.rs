@@ -26,7 +26,7 @@ pub trait Message: Sync {
 
     fn write(&self, body: &mut Writer);
 
-    /// It need not read to the end.
+    /// Reads the fields that are needed, and may leave the rest.
     fn read(body: &mut Reader<'_>) -> Read<Self::Response>;
 }
 
@@ -236,7 +236,7 @@ impl Message for FindCoordinator {
     const NAME: &'static str = "FindCoordinator";
     const KEY: i16 = 10;
     const VERSION: i16 = 2;
-    /// Its host and its port.
+    /// The host and the port of the coordinator.
     type Response = (String, u16);
 
     fn write(&self, body: &mut Writer) {
@@ -277,7 +277,7 @@ impl Message for OffsetCommit<'_> {
     }
 }
 
-/// It fails while a transaction has an offset of that partition.
+/// This request fails while a transaction has an offset of that partition.
 pub struct OffsetFetch<'a> {
     pub group: &'a str,
     pub partition: &'a Partition,
@@ -313,7 +313,7 @@ impl Message for OffsetFetch<'_> {
     }
 }
 
-/// It aborts the open transaction of an earlier producer with this ID.
+/// This request aborts the open transaction of an earlier producer with this ID.
 pub struct InitProducerId<'a>(pub &'a str);
 
 impl Message for InitProducerId<'_> {

@@ -28,7 +28,6 @@ const CLIENT_ID: &[u8] = b"whitewater";
 /// A connection has one request at a time.
 const CORRELATION: i32 = 1;
 const RESPONSE_BYTES_MAX: u32 = 64 << 20;
-const REPLICAS_MAX: usize = 3;
 /// A paused broker must not keep a request from the others for longer.
 const TRY_LIMIT: Duration = Duration::from_secs(8);
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
@@ -158,7 +157,7 @@ impl Admin {
 
     /// Creates a topic, and waits until the leader of each partition serves it.
     pub async fn create_topic(&mut self, name: &str, partitions: i32) -> Result<(), Error> {
-        let replicas = self.servers.all().len().min(REPLICAS_MAX) as i16;
+        let replicas = self.servers.all().len().min(self.servers.replicas_max) as i16;
         self.ask(&Target::Any, &CreateTopic { name, partitions, replicas }).await?;
         for index in 0..partitions {
             let partition = &Partition::new(name, index);

@@ -25,7 +25,7 @@ pub mod times {
 #[serde(deny_unknown_fields)]
 pub struct Case {
     pub scenario: Scenario,
-    /// It chooses the log of the scenario `read`.
+    /// The seed for the log of the scenario `read`.
     #[serde(default)]
     pub log: u8,
     #[serde(default)]

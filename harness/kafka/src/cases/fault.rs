@@ -21,7 +21,7 @@ pub struct Place {
     pub number: u32,
     pub role: Role,
     pub phase: Phase,
-    /// Its name, such as `EndTxn commit`.
+    /// The name of the request, such as `EndTxn commit`.
     pub request: String,
 }
 
@@ -82,9 +82,9 @@ pub enum Harm {
 #[serde(rename_all = "kebab-case")]
 pub enum Span {
     Once,
-    /// It outlasts a session, but not a send.
+    /// Longer than a session, and shorter than a send.
     Session,
-    /// It outlasts both.
+    /// Longer than both.
     Delivery,
 }
 

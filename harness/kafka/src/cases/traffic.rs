@@ -51,6 +51,10 @@ impl Traffic {
         self.harm().is_none_or(|harm| *harm == Harm::Lag)
     }
 
+    pub fn has_met(&self, request: &str) -> bool {
+        self.counts.keys().any(|(.., name)| name == request)
+    }
+
     /// Returns the last request of each name, role and phase.
     pub fn last_places(&self) -> Vec<Place> {
         let place = |((role, phase, request), number): (&(Role, Phase, String), &u32)| Place {

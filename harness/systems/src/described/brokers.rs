@@ -20,26 +20,33 @@ use whitewater_kafka::{ACTIONS, AdapterCommand, Brokers, Server, Settings};
 pub const USUAL_PORT: u16 = 9092;
 const ONLY_LEADER: &str = "1";
 const ALL_REPLICAS: &str = "all";
+const USUAL_REPLICAS: usize = 3;
+const REPLICA_COUNTS: [&str; 5] = ["1", "2", "3", "4", "5"];
 
 #[derive(Clone, Debug)]
 pub struct BrokerAccess {
     pub port: u16,
     pub acks: Option<Template>,
+    pub replicas: Option<Template>,
     pub adapter: Option<CommandLine>,
 }
 
 impl Description {
-    pub(super) fn check_acks(&self, access: &BrokerAccess) -> Result<(), Mistake> {
-        let (Some(acks), path) = (&access.acks, ["client", "acks"]) else { return Ok(()) };
-        self.check_text_of_variant(&path, acks)?;
+    pub(super) fn check_brokers(&self, access: &BrokerAccess) -> Result<(), Mistake> {
+        self.check_choice("acks", access.acks.as_ref(), &[ALL_REPLICAS, ONLY_LEADER])?;
+        self.check_choice("replicas", access.replicas.as_ref(), &REPLICA_COUNTS)
+    }
+
+    /// Checks that a key of `[client]` has one of these values in each variant.
+    fn check_choice(&self, key: &str, template: Option<&Template>, choices: &[&str]) -> Result<(), Mistake> {
+        let (Some(template), path) = (template, ["client", key]) else { return Ok(()) };
+        self.check_text_of_variant(&path, template)?;
         let variants = self.variants.keys().map(|name| Some(name.as_str()));
         for variant in variants.chain(self.variants.is_empty().then_some(None)) {
-            let acks = acks.fill(&Values::of_variant(self, variant));
-            if ![ONLY_LEADER, ALL_REPLICAS].contains(&acks.as_str()) {
-                return mistake(
-                    &path,
-                    format!("`acks` is \"{ALL_REPLICAS}\" or \"{ONLY_LEADER}\", and not \"{acks}\""),
-                );
+            let value = template.fill(&Values::of_variant(self, variant));
+            if !choices.contains(&value.as_str()) {
+                let choices = Vec::from_iter(choices.iter().map(|choice| format!("\"{choice}\""))).join(" or ");
+                return mistake(&path, format!("`{key}` is {choices}, and not \"{value}\""));
             }
         }
         Ok(())
@@ -61,7 +68,9 @@ impl DescribedSystem {
             AdapterCommand { program, arguments, folder: self.folder.clone() }
         });
         let awaits_only_leader = access.acks.as_ref().is_some_and(|acks| acks.fill(values) == ONLY_LEADER);
-        Some(Settings { port: access.port, awaits_only_leader, adapter })
+        let replicas = access.replicas.as_ref().and_then(|replicas| replicas.fill(values).parse().ok());
+        let replicas_max = replicas.unwrap_or(USUAL_REPLICAS);
+        Some(Settings { port: access.port, awaits_only_leader, replicas_max, adapter })
     }
 
     /// Adds the facts that follow from a client for Kafka.

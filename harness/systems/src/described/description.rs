@@ -403,6 +403,7 @@ struct ClientTable {
     isolation: Option<Template>,
     subscribe: Option<Template>,
     acks: Option<Template>,
+    replicas: Option<Template>,
 }
 
 impl ClientTable {
@@ -427,8 +428,8 @@ impl ClientTable {
         if self.operations.is_some() || self.reuse {
             return Err("a client that speaks the protocol of Kafka has no `operations` or `reuse`");
         }
-        let access =
-            BrokerAccess { port: self.port.unwrap_or(brokers::USUAL_PORT), acks: self.acks, adapter: self.command };
+        let port = self.port.unwrap_or(brokers::USUAL_PORT);
+        let access = BrokerAccess { port, acks: self.acks, replicas: self.replicas, adapter: self.command };
         Ok(ClientDescription { access: Access::Brokers(Arc::new(access)), operations: None, reuse: false })
     }
 
@@ -444,7 +445,9 @@ impl TryFrom<ClientTable> for ClientDescription {
     fn try_from(table: ClientTable) -> Result<ClientDescription, &'static str> {
         match table.protocol {
             Some(Protocol::Kafka) if !table.has_sql_key() => return table.brokers(),
-            _ if table.acks.is_some() => return Err("`acks` needs the `protocol` kafka, and no key of SQL"),
+            _ if table.acks.is_some() || table.replicas.is_some() => {
+                return Err("`acks` and `replicas` need the `protocol` kafka, and no key of SQL");
+            }
             Some(Protocol::Postgres) => return table.sql(Dialect::Postgres),
             Some(Protocol::Mysql) => return table.sql(Dialect::Mysql),
             _ if table.has_sql_key() => {

@@ -77,7 +77,7 @@ impl Description {
             commands.push((["client", "command"], command));
         }
         if let Access::Brokers(access) = &self.client.access {
-            self.check_acks(access)?;
+            self.check_brokers(access)?;
             commands.extend(access.adapter.iter().map(|command| (["client", "command"], command)));
         }
         commands.into_iter().try_for_each(|(path, command)| self.check_command(&path, command))

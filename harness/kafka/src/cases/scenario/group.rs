@@ -65,6 +65,11 @@ pub async fn play(scene: &Arc<Scene>) -> Result<(), Stop> {
     let group = Group { scene, phase: watch::Sender::default(), progress: Mutex::default() };
     tokio::try_join!(group.direct(&mut input), group.serve(Role::First), group.serve(Role::Second))?;
     input.committed().await;
+    if scene.case.has(Habit::ServerAssignor) && scene.traffic().has_met("JoinGroup") {
+        return Err(Stop::Spoiled(
+            "the library has joined with the classic protocol, and not with `server`".to_owned(),
+        ));
+    }
     Ok(())
 }
 

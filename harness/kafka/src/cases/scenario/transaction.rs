@@ -24,7 +24,7 @@ pub struct Transaction<'a> {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Ending {
     AsPlanned,
-    /// It was aborted after an error.
+    /// The transaction was aborted after an error.
     Aborted,
     /// The client is a new one, which begins at the committed offsets.
     Replaced,
