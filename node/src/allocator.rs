@@ -4,6 +4,7 @@
 //! removed, one allocation in the driver's thread took most of a second, and the node lost its leadership.
 
 use mimalloc::{MiMalloc, option_set, sys};
+use nix::sys::resource::{RLIM_INFINITY, Resource, getrlimit};
 use std::{
     alloc::{GlobalAlloc, Layout, System},
     io,
@@ -14,7 +15,7 @@ use std::{
 /// How often unused memory is returned to the operating system.
 const RETURN_INTERVAL: Duration = Duration::from_secs(5);
 
-static IS_NODE: AtomicBool = AtomicBool::new(false);
+static USES_MIMALLOC: AtomicBool = AtomicBool::new(false);
 
 /// The global allocator for a program that may run a node. It is the system's allocator until a node starts: mimalloc
 /// reserves address space far ahead, which would mislead commands that plan their work by `ulimit -v`.
@@ -26,7 +27,7 @@ pub(crate) fn start() -> io::Result<()> {
     option_set(sys::mi_option_purge_delay, (20 * RETURN_INTERVAL).as_millis() as _);
     // The first use of a huge page takes milliseconds. The node also works if they cannot be switched off.
     let _ = nix::sys::prctl::set_thp_disable(true);
-    IS_NODE.store(true, Ordering::Relaxed);
+    USES_MIMALLOC.store(true, Ordering::Relaxed);
     let return_memory = || {
         loop {
             std::thread::sleep(RETURN_INTERVAL);
@@ -36,9 +37,18 @@ pub(crate) fn start() -> io::Result<()> {
     std::thread::Builder::new().name("return-memory".to_owned()).spawn(return_memory).map(drop)
 }
 
+/// Switches to mimalloc for a command that makes millions of small values, unless `ulimit` limits the address space.
+#[doc(hidden)]
+pub fn prefer_speed() {
+    let is_unlimited = |resource| getrlimit(resource).is_ok_and(|(soft, _)| soft == RLIM_INFINITY);
+    if is_unlimited(Resource::RLIMIT_AS) && is_unlimited(Resource::RLIMIT_DATA) {
+        USES_MIMALLOC.store(true, Ordering::Relaxed);
+    }
+}
+
 #[inline]
-fn is_node() -> bool {
-    IS_NODE.load(Ordering::Relaxed)
+fn uses_mimalloc() -> bool {
+    USES_MIMALLOC.load(Ordering::Relaxed)
 }
 
 /// Returns whether mimalloc made this allocation. A thread that has received such a pointer also sees the switch.
@@ -46,7 +56,7 @@ fn is_node() -> bool {
 #[allow(unsafe_code)]
 fn is_from_mimalloc(memory: *mut u8) -> bool {
     // This function accepts any pointer.
-    is_node() && unsafe { sys::mi_any_heap_contains(memory.cast()) }
+    uses_mimalloc() && unsafe { sys::mi_any_heap_contains(memory.cast()) }
 }
 
 // The trait is unsafe. Each call goes unchanged to one of two allocators, and memory returns to the one that gave it.
@@ -54,12 +64,12 @@ fn is_from_mimalloc(memory: *mut u8) -> bool {
 unsafe impl GlobalAlloc for Allocator {
     #[inline]
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
-        unsafe { if is_node() { MiMalloc.alloc(layout) } else { System.alloc(layout) } }
+        unsafe { if uses_mimalloc() { MiMalloc.alloc(layout) } else { System.alloc(layout) } }
     }
 
     #[inline]
     unsafe fn alloc_zeroed(&self, layout: Layout) -> *mut u8 {
-        unsafe { if is_node() { MiMalloc.alloc_zeroed(layout) } else { System.alloc_zeroed(layout) } }
+        unsafe { if uses_mimalloc() { MiMalloc.alloc_zeroed(layout) } else { System.alloc_zeroed(layout) } }
     }
 
     #[inline]

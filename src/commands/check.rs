@@ -24,6 +24,7 @@ use whitewater_plan::check::{self, Checked, Judged, Limits};
 /// Checks each file. The worst verdict decides the exit code.
 pub fn run(options: &CheckOptions) -> Result<Exit, Failure> {
     out_of_memory::exits_with(Exit::Unknown);
+    node::allocator::prefer_speed();
     let limits = Limits {
         budget: Budget { steps: options.budget, ..Budget::default() },
         memory: options.memory.map_or_else(|| free_bytes() / 2, |ByteSize(bytes)| bytes),
