@@ -60,6 +60,8 @@ class Version:
     arguments: tuple[str, ...]
     # By the name of their folder in `lib`.
     packages: dict[str, Package]
+    # Lines for a shell, which complete the folder of the test.
+    preparation: tuple[str, ...]
 
 
 @dataclass(frozen=True)
@@ -79,14 +81,16 @@ class Bug:
     def parse(folder: Path, text: str) -> Bug:
         table = tomllib.loads(text)
         required = {"title", "report", "credit", "known_during_development", "search", AFFECTED, "symptom"}
-        check_keys(table, required, {"shared", "needs", "install", FIXED})
+        check_keys(table, required, {"shared", "needs", "install", "prepare", FIXED})
         versions = {}
         for side in (side for side in (AFFECTED, FIXED) if side in table):
             own = table[side]
-            check_keys(own, {"version"}, {"search", "install"})
+            check_keys(own, {"version"}, {"search", "install", "prepare"})
             lines = table.get("install", {}) | ({side: own["install"]} if "install" in own else {})
             packages = {name: Package.parse(line, folder) for name, line in lines.items()}
-            versions[side] = Version(own["version"], (*table["search"].split(), *own.get("search", "").split()), packages)
+            arguments = (*table["search"].split(), *own.get("search", "").split())
+            preparation = tuple(part["prepare"] for part in (table, own) if "prepare" in part)
+            versions[side] = Version(own["version"], arguments, packages, preparation)
         shared = tuple(folder.parent / "shared" / name for name in table.get("shared", []))
         symptom = Symptom.parse(table["symptom"])
         return Bug(folder, shared, tuple(table.get("needs", [])), versions, symptom, table["known_during_development"])
@@ -111,7 +115,7 @@ class Bug:
         version = self.versions[side]
         packages = {name: package.key() for name, package in version.packages.items()}
         files = {str(name): source.read_text() for name, source in self.files(side).items()}
-        return digest_of([version.arguments, packages, files])
+        return digest_of([version.arguments, packages, files, *version.preparation])
 
     def digest(self, side: str) -> str:
         """Changes with all that decides the result of a search."""

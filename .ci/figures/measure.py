@@ -36,7 +36,7 @@ def install(options: argparse.Namespace) -> bool:
             test = options.cache / "tests" / bug.name / side
             shutil.rmtree(test, ignore_errors=True)
             try:
-                searches.prepare(bug, side, options.cache, test)
+                searches.prepare(bug, side, options.cache, test, options.program.resolve())
                 print(f"{bug.name}, {version.name}: cd {test} && whitewater search {' '.join(version.arguments)}", flush=True)
             except NotInstalled as error:
                 print(f"{bug.name}, {version.name}: NOT INSTALLED: {error}", flush=True)
@@ -118,7 +118,9 @@ def main() -> None:
         command.set_defaults(function=function)
         command.add_argument("names", nargs="*", default=["*"], help="patterns of names, such as 'etcd-*' (default: all)")
         command.add_argument("--cache", type=absolute, default=target / "cache", help="the folder for installations")
-        if function is not install:
+        if function is install:
+            command.add_argument("--program", type=Path, default=target.parent / "release/whitewater", help="writes some tests")
+        else:
             command.add_argument("--program", type=Path, required=True, help="a release build of whitewater")
             command.add_argument("--out", type=absolute, default=target, help="the folder for results; none is measured twice")
         if function is measure_others:

@@ -72,6 +72,15 @@ def from_go(job: Installation) -> None:
     job.run("go", "build", "-o", job.target / "bin" / name, module.partition("@")[0])
 
 
+def from_maven(job: Installation) -> None:
+    """Copies the jars of each GROUP:ARTIFACT:VERSION, with those that it needs."""
+    form = "<groupId>{}</groupId><artifactId>{}</artifactId><version>{}</version>"
+    needed = "".join(f"<dependency>{form.format(*word.split(':'))}</dependency>" for word in job.words)
+    head = "<modelVersion>4.0.0</modelVersion>" + form.format("bench", "bench", 1)
+    (job.work / "pom.xml").write_text(f"<project>{head}<dependencies>{needed}</dependencies></project>")
+    job.run("mvn", "--batch-mode", "dependency:copy-dependencies", f"-DoutputDirectory={job.target}")
+
+
 def from_command(job: Installation) -> None:
     job.target.mkdir()
     job.run(*job.words, job.target, folder=job.source)
@@ -82,6 +91,7 @@ INSTALLERS: dict[str, Callable[[Installation], None]] = {
     "conda-forge": from_conda_forge,
     "debian": from_debian,
     "go": from_go,
+    "maven": from_maven,
     "run": from_command,
 }
 

@@ -26,7 +26,7 @@ LOOK_S = 0.1
 STOP_S = 30
 
 
-def prepare(bug: Bug, side: str, cache: Path, test: Path) -> None:
+def prepare(bug: Bug, side: str, cache: Path, test: Path, program: Path) -> None:
     """Installs what a version needs, and puts its test into a folder."""
     if missing := [program for program in bug.needs if not shutil.which(program, path=PATH)]:
         raise NotInstalled(f"this machine lacks {', '.join(missing)}")
@@ -35,6 +35,11 @@ def prepare(bug: Bug, side: str, cache: Path, test: Path) -> None:
     bug.copy_test(side, test)
     for name, folder in folders.items():
         (test / "lib" / name).symlink_to(folder)
+    variables = os.environ | {"WHITEWATER": str(program), "SIDE": side}
+    for line in bug.versions[side].preparation:
+        done = subprocess.run(["sh", "-ec", line], cwd=test, env=variables, capture_output=True, text=True, check=False)
+        if done.returncode != 0:
+            raise NotInstalled(f"`prepare` has failed: {done.stderr.strip()}")
 
 
 def environment(test: Path, cache: Path) -> dict[str, str]:
@@ -164,7 +169,7 @@ class Search:
         wall_s, test, output = self.budget_s // self.cpus, folder / "test", folder / "output.txt"
         shutil.rmtree(folder, ignore_errors=True)
         try:
-            prepare(bug, self.side, self.cache, test)
+            prepare(bug, self.side, self.cache, test, self.program)
         except NotInstalled as error:
             tally.give_up(Result(NOT_INSTALLED, note=str(error)))
             return

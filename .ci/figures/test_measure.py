@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import tempfile
 import tomllib
 import unittest
@@ -12,8 +13,8 @@ import bugs
 import others
 from bugs import AFFECTED, FIXED, Bug, Symptom
 from measure import chosen
-from packages import Package
-from searches import Progress, Tally, why_not_searched
+from packages import NotInstalled, Package
+from searches import Progress, Tally, prepare, why_not_searched
 from summary import (
     FOUND,
     MISSED,
@@ -63,8 +64,9 @@ class Benchmark(unittest.TestCase):
                     bug.digest(side)
                     files, words = bug.files(side), version.arguments
                     system = words[words.index("--system") + 1]
-                    self.assertTrue("." not in system or Path(system) in files, system)
-                    if system.endswith(".toml"):
+                    is_written = any("$WHITEWATER" in line for line in version.preparation)
+                    self.assertTrue("." not in system or Path(system) in files or is_written, system)
+                    if system.endswith(".toml") and not is_written:
                         variants = tomllib.loads(files[Path(system)].read_text()).get("variants", {})
                         self.assertTrue("--variant" not in words or words[words.index("--variant") + 1] in variants)
                     for word in (word for word in words if "=lib/" in word):
@@ -85,6 +87,14 @@ class Files(InFolder):
         fixed = Bug.parse(self.folder, BUG).versions[FIXED]
         self.assertEqual(fixed.arguments, ("--system", "system.toml", "--variant", "fixed"))
         self.assertEqual({name: it.words for name, it in fixed.packages.items()}, {"client": ("client==1",), FIXED: ("store==2",)})
+
+    def test_the_common_preparation_comes_first_and_a_failed_one_is_no_installation(self) -> None:
+        text = "prepare = 'echo $SIDE >made'" + re.sub(r'^(shared|install).*|, install = "[^"]*"', "", BUG, flags=re.MULTILINE)
+        bug = Bug.parse(self.folder / "bug", text.replace('version = "2"', 'version = "2", prepare = "cat made >&2; false"'))
+        prepare(bug, AFFECTED, self.folder, self.folder / "one", Path("whitewater"))
+        self.assertEqual((self.folder / "one/made").read_text(), "affected\n")
+        with self.assertRaisesRegex(NotInstalled, "has failed: fixed"):
+            prepare(bug, FIXED, self.folder, self.folder / "other", Path("whitewater"))
 
     def test_mistakes_are_refused(self) -> None:
         for text in (BUG + "symptom.fault = 'kill'", BUG + "symptom.unless.logs = 'x'", BUG.replace("credit", "#"), BUG.replace("pypi", "pip")):
