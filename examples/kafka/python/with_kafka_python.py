@@ -33,9 +33,13 @@ class Listener(kafka.ConsumerRebalanceListener):  # type: ignore[misc]
 class KafkaPython(Client):
     producer: Any = None
     consumer: Any = None
+    has_transactions = False
 
     def then(self, request: str, error: BaseException) -> str:
         if isinstance(error, errors.ProducerFencedError) or not isinstance(error, errors.KafkaError):
+            return "replace"
+        # The manual advises closing a producer whose send has failed for good.
+        if request == "send" and not self.has_transactions and not getattr(error, "retriable", False):
             return "replace"
         # The manual does not say that a commit which has failed can have no effect.
         if request == "commit" and isinstance(error, errors.KafkaTimeoutError | errors.RequestTimedOutError):
@@ -65,7 +69,8 @@ class KafkaPython(Client):
                 linger_ms=wanted["linger_ms"],
                 compression_type=None if wanted["compression"] == "none" else wanted["compression"],
             )
-            if wanted["transactional_id"]:
+            self.has_transactions = bool(wanted["transactional_id"])
+            if self.has_transactions:
                 self.producer.init_transactions()
         if wanted := request.get("consumer"):
             if wanted["assignor"] == "cooperative":

@@ -23,7 +23,7 @@ use whitewater_plan::{registry::SYSTEMS, start_command};
 /// Options of `init`.
 #[derive(Debug, clap::Args)]
 pub struct InitOptions {
-    /// The example: postgres, mongodb, rabbitmq, pysyncobj, galera, hashicorp-raft, sqlite, worker, compose, s3 or kafka. Any other single word is the folder for the small
+    /// The example: postgres, mongodb, rabbitmq, pysyncobj, galera, hashicorp-raft, sqlite, worker, compose, s3, kafka or kafka-app. Any other single word is the folder for the small
     /// example mykv, which is the default
     #[arg(value_name = "NAME")]
     pub name: Option<PathBuf>,
@@ -264,6 +264,32 @@ const REAL_SYSTEMS: &[Example] = &[
         preparation: Some(Preparation::Command("micromamba create -y -p ./env -c conda-forge minio-server boto3")),
     },
     libraries::EXAMPLE,
+    Example {
+        name: "kafka-app",
+        test: "search --fail-fast",
+        system_name: "compose.yaml",
+        system: text!("kafka-app/compose.yaml"),
+        files: &[
+            File { path: "Dockerfile", text: text!("kafka-app/Dockerfile"), purpose: "adds the library to Python" },
+            File { path: "app/shop.py", text: text!("kafka-app/app/shop.py"), purpose: "sends orders to Kafka" },
+            File {
+                path: "app/warehouse.py",
+                text: text!("kafka-app/app/warehouse.py"),
+                purpose: "ships them, with an error",
+            },
+            File {
+                path: "commands/parallel_driver_order.sh",
+                text: text!("compose/commands/parallel_driver_order.sh"),
+                purpose: "places orders under faults",
+            },
+            File {
+                path: "commands/eventually_shipped.sh",
+                text: text!("kafka-app/commands/eventually_shipped.sh"),
+                purpose: "checks that each order is shipped once",
+            },
+        ],
+        preparation: Some(Preparation::Command("docker pull apache/kafka:4.4.0 && docker build -t kafka-app ./")),
+    },
 ];
 
 /// The client that `examples/mykv/mykv.toml` names.

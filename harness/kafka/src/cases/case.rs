@@ -56,6 +56,7 @@ pub enum Habit {
     SmallFetches,
     SlowWork,
     AwaitedSends,
+    UnawaitedSends,
     LargeBatches,
     Gzip,
     Snappy,
@@ -85,7 +86,7 @@ impl Scenario {
         use Habit::*;
         match self {
             Scenario::Produce => &[LargeBatches, Gzip, Snappy, Lz4, Zstd],
-            Scenario::Transact => &[AwaitedSends, LargeBatches, Gzip, Snappy, Lz4, Zstd],
+            Scenario::Transact => &[AwaitedSends, UnawaitedSends, LargeBatches, Gzip, Snappy, Lz4, Zstd],
             Scenario::Read => &[SmallFetches, LargePolls],
             Scenario::Consume => {
                 &[CooperativeAssignor, ServerAssignor, ManualCommits, ShortPolls, NoPauses, LargePolls]
@@ -121,7 +122,11 @@ impl Habit {
 
     /// Returns whether both are values of one setting.
     pub fn excludes(self, other: Habit) -> bool {
-        let settings: [&[Habit]; 2] = [&[Habit::CooperativeAssignor, Habit::ServerAssignor], &COMPRESSIONS];
+        let settings: [&[Habit]; 3] = [
+            &[Habit::CooperativeAssignor, Habit::ServerAssignor],
+            &[Habit::AwaitedSends, Habit::UnawaitedSends],
+            &COMPRESSIONS,
+        ];
         settings.iter().any(|values| values.contains(&self) && values.contains(&other))
     }
 
@@ -133,6 +138,8 @@ impl Habit {
             Habit::ManualCommits | Habit::NoPauses => &["OffsetCommit"],
             Habit::NoListener | Habit::SlowWork => &["Produce", "Heartbeat", "ConsumerGroupHeartbeat"],
             Habit::AwaitedSends | Habit::LargeBatches => &["Produce"],
+            // Only the commit can then tell that a request before it has failed.
+            Habit::UnawaitedSends => &["InitProducerId", "AddPartitionsToTxn", "Produce"],
             Habit::SmallFetches | Habit::LargePolls => &["Fetch"],
             Habit::Gzip | Habit::Snappy | Habit::Lz4 | Habit::Zstd => &[],
         }
@@ -187,6 +194,11 @@ impl Case {
     /// Returns the time for which it works within a transaction. A fault can then begin and end between two of its calls.
     pub fn work(&self) -> Duration {
         if self.has(Habit::SlowWork) { times::SESSION / 3 } else { Duration::ZERO }
+    }
+
+    /// Returns whether it waits for a group of records within a transaction.
+    pub fn awaits_sends(&self, is_last_group: bool) -> bool {
+        if is_last_group { self.has(Habit::AwaitedSends) } else { !self.has(Habit::UnawaitedSends) }
     }
 
     pub fn commits_automatically(&self) -> bool {

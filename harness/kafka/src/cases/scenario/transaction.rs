@@ -3,7 +3,6 @@
 use crate::{
     adapter::{Failure, Then},
     cases::{
-        case::Habit,
         client::{Called, Client, Offsets, commit_step},
         history::OperationId,
         scene::{Scene, Stop},
@@ -15,7 +14,7 @@ use whitewater_model::history::Outcome;
 
 #[derive(Clone, Copy)]
 pub struct Transaction<'a> {
-    /// The partitions of each group of records. The application waits for the first group.
+    /// The partitions of each group of records.
     pub sends: &'a [&'a [i32]],
     pub offsets: Option<&'a Offsets>,
     pub commits: bool,
@@ -73,7 +72,7 @@ async fn fill(
 ) -> Result<Called, Stop> {
     for (position, partitions) in planned.sends.iter().enumerate() {
         let mut result = client.send(operation, partitions).await?;
-        if result.is_ok() && (position + 1 < planned.sends.len() || scene.case.has(Habit::AwaitedSends)) {
+        if result.is_ok() && scene.case.awaits_sends(position + 1 == planned.sends.len()) {
             result = client.flush(operation).await?.1;
         }
         scene.late.step().await;
