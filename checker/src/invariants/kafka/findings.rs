@@ -54,6 +54,14 @@ impl<'a> Findings<'a> {
         *self.allowed.entry(anomaly).or_default() += 1;
     }
 
+    /// Adds the findings of another partition.
+    pub fn append(&mut self, other: Findings<'a>) {
+        self.violations.extend(other.violations);
+        for (anomaly, count) in other.allowed {
+            *self.allowed.entry(anomaly).or_default() += count;
+        }
+    }
+
     pub fn finish(self) -> (Vec<Violation>, BTreeMap<&'static str, u64>) {
         (self.violations, self.allowed)
     }

@@ -34,6 +34,7 @@ impl<'a> Log<'a> {
         let entries = log.entries(findings);
         let places = log.places(&entries, findings);
         log.check_senders(&places, findings);
+        log.check_real_time(&entries, &places, findings);
         log.check_losses(findings);
         let is_due = |send: &Sent<'_>| send.reader.is_some() && history.fate(send) != Outcome::Fail;
         log.records = entries;
@@ -135,6 +136,9 @@ impl<'a> Log<'a> {
             }
             if self.history.promise.may_repeat {
                 findings.allow("duplicates");
+                for copy in [first, entry] {
+                    self.check_copy(copy, findings);
+                }
                 continue;
             }
             findings.accuse(self.partition, Property::DuplicatedMessage, || {
@@ -146,6 +150,48 @@ impl<'a> Log<'a> {
             });
         }
         places
+    }
+
+    /// A record may have several copies, but each one that was seen has to stay.
+    fn check_copy(&self, copy: &Entry<'a>, findings: &mut Findings<'a>) {
+        let Log { history, partition, .. } = *self;
+        let Some((audit, records)) = &partition.audit else { return };
+        let Polled { offset, value, .. } = copy.record;
+        if history.is_before(copy.at, *audit) && records.binary_search_by_key(&offset, |it| it.offset).is_err() {
+            findings.accuse(partition, Property::LostMessage, || {
+                let lacking = (*audit, format!("audit {} → no offset {offset}", partition.name));
+                let what = format!("{} had offset {offset}, but the audit lacks it there", quoted(value));
+                (what, vec![self.shown(copy), lacking])
+            });
+        }
+    }
+
+    /// A log only grows, so a record comes behind each one whose offset was acknowledged before its send began.
+    fn check_real_time(&self, entries: &[Entry<'a>], places: &[Option<&Entry<'a>>], findings: &mut Findings<'a>) {
+        let Log { history, partition, .. } = *self;
+        // Among the records at lower offsets, the one whose send began last.
+        let mut latest = None::<(&Sent<'_>, &Entry<'_>)>;
+        for entry in entries {
+            let Some(position) = entry.record.send else { continue };
+            let send = &partition.sends[position];
+            let is_first = places[position].is_some_and(|first| first.record.offset == entry.record.offset);
+            let is_acknowledged = send.offset.is_some() && history.operations[send.at].outcome == Outcome::Ok;
+            if let Some((later, lower)) = latest.filter(|(_, lower)| lower.record.offset < entry.record.offset)
+                && is_first
+                && is_acknowledged
+                && history.is_before(send.at, later.at)
+            {
+                findings.accuse(partition, Property::OrderOfOffsets, || {
+                    let [first, second] = [send, later].map(|send| quoted(send.value));
+                    let [high, low] = [entry, lower].map(|entry| entry.record.offset);
+                    let what = format!("{first} had offset {high} before {second} was sent, but that got offset {low}");
+                    (what, vec![partition.shown_send(send), partition.shown_send(later), self.shown(lower)])
+                });
+            }
+            if latest.is_none_or(|(later, _)| later.at < send.at) {
+                latest = Some((send, entry));
+            }
+        }
     }
 
     /// The records of one producer keep their order. One whose own outcome is unknown may arrive at any time.
@@ -161,7 +207,7 @@ impl<'a> Log<'a> {
             let (before, higher) = *highest.entry(process).or_insert((send, place));
             if higher.record.offset <= place.record.offset {
                 highest.insert(process, (send, place));
-            } else if before.at == send.at && history.promise.may_repeat {
+            } else if before.at == send.at && history.promise.may_reorder {
                 findings.allow("reordered_sends");
             } else {
                 findings.accuse(partition, Property::OrderOfOffsets, || {
@@ -196,6 +242,10 @@ impl<'a> Log<'a> {
         }
         for (position, send) in partition.sends.iter().enumerate().filter(|(_, send)| !send.is_audited) {
             let is_due = history.fate(send) == Outcome::Ok;
+            // An application may commit the rest of a transaction, if it knows of the failure.
+            if !is_due && history.is_transaction(send.at) && history.fates[send.at] == Outcome::Ok {
+                findings.allow("failed_sends_of_committed_transactions");
+            }
             let reader =
                 send.reader.filter(|_| !history.promise.reads_uncommitted && history.fate(send) != Outcome::Fail);
             let audit = partition.audit.as_ref().map(|(audit, _)| *audit).filter(|audit| {
@@ -245,6 +295,7 @@ impl<'a> Log<'a> {
                     steps.push(partition.shown_reader(position));
                     "was polled".to_owned()
                 }
+                _ if history.is_transaction(send.at) => "was sent in a transaction whose commit succeeded".to_owned(),
                 _ => "was acknowledged".to_owned(),
             };
             (format!("{} {reason}, but {words}", quoted(send.value)), steps)

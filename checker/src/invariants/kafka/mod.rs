@@ -12,10 +12,12 @@
 //! | `log` | the record at each offset: invented, aborted, doubled, reordered and lost ones |
 //! | `position` | each consumer reads on where it has stopped |
 //! | `group` | a partition has one owner, who begins at the committed offset |
+//! | `coverage` | some member of a group gets each record |
 //! | `copy` | transactions that commit offsets consume each record once |
 //! | `findings` | the violations, with their proofs |
 
 mod copy;
+mod coverage;
 mod findings;
 mod group;
 mod log;
@@ -24,28 +26,30 @@ mod position;
 mod read;
 mod transaction;
 
-use crate::{Budget, CheckResult, Checker, Record};
+use crate::{Budget, CheckResult, Checker, Record, parallel};
 use findings::Findings;
 use log::Log;
-use partition::History;
+use partition::{History, Partition};
 
 /// The checker for logs with groups and transactions. By default, it demands idempotent producers, and consumers that read only
 /// committed records.
 #[derive(Clone, Copy, Debug, Default)]
 #[non_exhaustive]
 pub struct Kafka {
-    /// Whether a retry may store a record again, or behind one that was sent later without waiting for it.
+    /// Whether a retry may store a record again.
     may_repeat: bool,
+    /// Whether a retry may store a record behind one that was sent later without waiting for it.
+    may_reorder: bool,
     /// Whether a poll may show the records of an open or aborted transaction.
     reads_uncommitted: bool,
 }
 
 impl Kafka {
     pub const NAME: &str = "kafka";
-    pub const READ_UNCOMMITTED: Kafka = Kafka { may_repeat: false, reads_uncommitted: true };
+    pub const READ_UNCOMMITTED: Kafka = Kafka { may_repeat: false, may_reorder: false, reads_uncommitted: true };
     #[doc(hidden)]
-    pub const MAY_REPEAT: Kafka = Kafka { may_repeat: true, reads_uncommitted: false };
-    pub const AT_LEAST_ONCE: Kafka = Kafka { may_repeat: true, reads_uncommitted: true };
+    pub const MAY_REPEAT: Kafka = Kafka { may_repeat: true, may_reorder: false, reads_uncommitted: false };
+    pub const AT_LEAST_ONCE: Kafka = Kafka { may_repeat: true, may_reorder: true, reads_uncommitted: true };
 }
 
 impl Checker for Kafka {
@@ -62,14 +66,13 @@ impl Checker for Kafka {
         let mut findings = Findings::new(&history);
         transaction::check_cycles(&history, &mut findings);
         let (mut sent, mut shown, mut unread) = (0, 0, 0);
-        for partition in &history.partitions {
-            let log = Log::check(&history, partition, &mut findings);
-            position::check(&log, &mut findings);
-            group::check(&log, &mut findings);
-            copy::check(&log, &mut findings);
+        let partitions = Vec::from_iter(&history.partitions);
+        let judged = parallel::map(&partitions, |partition| check_partition(&history, partition));
+        for (partition, (own, own_unread)) in partitions.into_iter().zip(judged) {
+            findings.append(own);
             sent += partition.sends.len() as u64;
             shown += partition.sends.iter().filter(|send| send.reader.is_some()).count() as u64;
-            unread += log.unread;
+            unread += own_unread;
         }
         let keys = history.partitions.len() as u64;
         let counts = [("keys", keys), ("messages", sent), ("read", shown), ("unread", unread)];
@@ -80,4 +83,15 @@ impl Checker for Kafka {
         let reason = format!("{unread} of the acknowledged records may be lost: no poll or audit has reached them");
         result.unknown_if(unread > 0, reason).not_judged_unless(shown > 0, "no record was read").allowing(allowed)
     }
+}
+
+/// Returns the findings of a partition, and the number of its acknowledged records that no read has reached.
+fn check_partition<'a>(history: &'a History<'a>, partition: &'a Partition<'a>) -> (Findings<'a>, u64) {
+    let mut findings = Findings::new(history);
+    let log = Log::check(history, partition, &mut findings);
+    position::check(&log, &mut findings);
+    group::check(&log, &mut findings);
+    coverage::check(&log, &mut findings);
+    copy::check(&log, &mut findings);
+    (findings, log.unread)
 }

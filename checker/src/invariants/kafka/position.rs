@@ -16,6 +16,8 @@ struct Position<'a> {
     /// The last record that a consumer has got, and the poll, as a position among the steps of the partition.
     record: &'a Polled<'a>,
     poll: usize,
+    /// Whether that poll has failed, so that the consumer has to get this record again.
+    is_undone: bool,
 }
 
 #[derive(Default)]
@@ -36,6 +38,8 @@ pub fn check<'a>(log: &Log<'a>, findings: &mut Findings<'a>) {
         let consumer = consumers.entry(history.operations[at].process).or_default();
         let has_moved = steps.iter().any(|(_, step)| matches!(step, Step::Moved));
         let mut position = consumer.position;
+        // The first record since the consumer has had no position.
+        let mut beginning = None;
         for (poll, (_, step)) in (first..).zip(steps) {
             match step {
                 Step::Poll { records, is_subscribed } => {
@@ -43,7 +47,8 @@ pub fn check<'a>(log: &Log<'a>, findings: &mut Findings<'a>) {
                         accuse_former_owner(log, left, (at, record), findings);
                     }
                     for record in records {
-                        let next = Position { record, poll };
+                        let next = Position { record, poll, is_undone: false };
+                        beginning = if position.is_none() { Some(next) } else { beginning };
                         if let Some(before) = position.replace(next).filter(|it| it.poll == poll || !has_moved) {
                             let is_in_log = history.has_rebalance_logs && partition.steps[before.poll].0 == at;
                             let has_kept =
@@ -69,6 +74,8 @@ pub fn check<'a>(log: &Log<'a>, findings: &mut Findings<'a>) {
             consumer.position = None;
         } else if history.operations[at].outcome == Outcome::Ok {
             consumer.position = position;
+        } else if let (Some(first), Some(_)) = (beginning, position) {
+            consumer.position = Some(Position { is_undone: true, ..first });
         }
         first += steps.len();
     }
@@ -91,8 +98,8 @@ fn accuse_former_owner<'a>(log: &Log<'a>, left: At, (at, record): (At, &Polled<'
 fn check_step<'a>(log: &Log<'a>, [before, next]: [Position<'a>; 2], has_kept: bool, findings: &mut Findings<'a>) {
     let Log { history, partition, .. } = *log;
     let (last, offset) = (before.record.offset, next.record.offset);
-    let skipped = log.between(last.saturating_add(1), offset).first();
-    if offset > last && skipped.is_none() {
+    let skipped = log.between(last.saturating_add(i64::from(!before.is_undone)), offset).first();
+    if (offset > last || before.is_undone) && skipped.is_none() {
         return;
     }
     if !has_kept {
@@ -104,8 +111,9 @@ fn check_step<'a>(log: &Log<'a>, [before, next]: [Position<'a>; 2], has_kept: bo
     match skipped {
         Some(entry) => findings.accuse(partition, Property::SkippedMessage, || {
             let (value, place) = (quoted(entry.record.value), entry.record.offset);
+            let after = if before.is_undone { "a failed poll".to_owned() } else { last.to_string() };
             let what = format!(
-                "process {process} polled offset {offset} after {last}, and left out {value} at offset {place}"
+                "process {process} polled offset {offset} after {after}, and left out {value} at offset {place}"
             );
             (what, [polls(), vec![log.shown(entry)]].concat())
         }),

@@ -134,7 +134,7 @@ impl<'a> Reader<'a> {
             }),
             ("assigned", [keys] | [keys, Value::Null]) => self.add_assignment(at, keys, None),
             ("assigned", [keys, generation]) => {
-                generation.as_i64().and_then(|number| self.add_assignment(at, keys, Some(number)))
+                generation.as_i64().and_then(|number| self.add_assignment(at, keys, (number >= 0).then_some(number)))
             }
             ("revoked", [keys]) => self.add_to_each(at, keys, || Step::Revoked),
             ("lost", [keys]) => self.add_to_each(at, keys, || Step::Left),

@@ -106,12 +106,53 @@ fn a_consumer_reads_on_unless_it_has_moved() {
         "0 ok poll [[:poll {7 [[2 :b]]}]]",
         "0 ok assign [8]",
         "0 ok assign [7] | :seek-to-beginning? true",
-        "0 ok subscribe [7]",
+        "1 ok poll [[:poll {7 [[2 :b]]}]]\n0 ok subscribe [7]",
         "0 ok poll [[:seek [7]]]",
         "0 fail txn [[:poll] [:send 8 :d]]",
     ] {
         assert_after_sends(&between(step), &[]);
     }
+}
+
+#[test]
+fn a_consumer_gets_the_records_of_a_failed_first_poll_again() {
+    let then = |record: &str| format!("0 fail txn [[:poll {{7 [[2 :b]]}}]]\n0 ok poll [[:poll {{7 [{record}]}}]]");
+    assert_after_sends(&then("[5 :c]"), &["Skipped Message"]);
+    assert_after_sends(&then("[2 :b] [5 :c]"), &[]);
+    assert_after_sends(&then("[0 :a]"), &[]);
+}
+
+#[test]
+fn some_member_of_a_group_gets_each_record() {
+    let after = |step: &str| format!("0 ok subscribe [7]\n{step}\n0 ok poll [[:poll {{7 [[5 :c]]}}]]");
+    for step in ["", "0 ok poll [[:poll {7 [[0 :a]]}]]", "1 ok commit [[:commit {7 2}]]"] {
+        assert_after_sends(&after(step), &["Skipped Message"]);
+    }
+    for step in [
+        "1 ok subscribe [7]\n1 ok poll [[:poll {7 [[0 :a] [2 :b]]}]]",
+        "1 ok commit [[:commit {7 3}]]",
+        "0 ok poll [[:seek [7]]]",
+        "1 info poll [[:poll]]",
+    ] {
+        assert_after_sends(&after(step), &[]);
+    }
+}
+
+#[test]
+fn a_later_send_of_any_producer_gets_a_higher_offset() {
+    let mut sends = history("0 ok send [[:send :x [1 :a]]]\n1 ok send [[:send :x [0 :b]]]");
+    assert_eq!(properties(&judge(Kafka::AT_LEAST_ONCE, sends.clone())), ["Order of Offsets"]);
+    sends[0].ret = Some(100);
+    assert_eq!(judge(Kafka::default(), sends).violations, []);
+}
+
+#[test]
+fn duplicates_excuse_no_changed_order_and_no_lost_copy() {
+    let swapped = history("0 ok send [[:send :x [1 :a]] [:send :x [0 :b]]]");
+    assert_eq!(properties(&judge(Kafka::MAY_REPEAT, swapped)), ["Order of Offsets"]);
+    let audited = |log: &str| history(&format!("0 ok send [[:send :x [0 :a]]]\n1 ok audit [[:audit {{:x [{log}]}}]]"));
+    assert_eq!(properties(&judge(Kafka::AT_LEAST_ONCE, audited("[7 :a]"))), ["Lost Message"]);
+    assert_eq!(judge(Kafka::AT_LEAST_ONCE, audited("[0 :a] [7 :a]")).verdict, Verdict::Valid);
 }
 
 #[test]
