@@ -40,8 +40,10 @@ fn words(text: &str, length_min: usize) -> String {
         return text.to_owned();
     }
     let runs = text.split(is_binary).map(|run| match run.as_bytes() {
-        // The length of a string can look like its first letter.
-        [length, rest @ ..] if length.is_ascii() && usize::from(*length) == rest.len() => &run[1..],
+        // The length of a string can look like its first letter. Kafka and Avro double it, to make room for a sign.
+        [length, rest @ ..] if length.is_ascii() && [rest.len(), 2 * rest.len()].contains(&usize::from(*length)) => {
+            &run[1..]
+        }
         _ => run,
     });
     Vec::from_iter(runs.filter(|run| run.chars().filter(char::is_ascii_alphanumeric).count() >= length_min)).join(" ")
@@ -114,6 +116,7 @@ mod tests {
             (b"*2\r\n$3\r\nGET\r\n$1\r\n7\r\n", "GET 7"),
             (b"\0\0\0\x16\0\x01\0\x04\0\0\0\x01\0\x04shop\0\x06orders", "Fetch shop orders"),
             (b"POST /pay HTTP/1.1\r\nHost: n1\r\nContent-Length: 4\r\n\r\nid=7", "POST /pay id=7"),
+            (b"\x012order-0123456789012345678\0", "order-0123456789012345678"),
             (b"\x08\x01Z\x12\x06job-17\xff", "job-17"),
             (br#"{"id": 7, "to": "a"}"#, "{id:7, to:a}"),
             (b"*3\r\n$2\r\n$5\r\n$1\r\n\x01\r\n$6\r\njob-1", "$5 (binary) job-1…"),

@@ -7,6 +7,7 @@
 //! - `trail`: each place at which these bytes were seen.
 //! - `steps`, `facts`, `write_fact`: a trail as a list of steps, and in a few sentences.
 //! - `traffic`, `hit`: the readable messages between hosts as requests with their replies, and the faults that hit them.
+//! - `stream_position`: the messages of a stream that its receiver has read.
 //! - `clue`, `named`, `id`: the words that may be IDs, those that a failure names, and the one that the test has sent.
 //! - `thread`, `stored`: the messages of that ID, and its writes, reads and losses in files.
 //! - `exchange`: the messages of a failure without an ID.
@@ -25,6 +26,7 @@ mod reading;
 mod scene;
 mod steps;
 mod stored;
+mod stream_position;
 mod subject;
 mod thread;
 mod traffic;

@@ -1,6 +1,6 @@
 //! Keeps the messages between hosts as readable text, and pairs requests with their replies.
 
-use super::{Clue, PathStep, scene::Scene, steps::PROMPT};
+use super::{Clue, PathStep, scene::Scene, steps::PROMPT, stream_position::StreamPosition};
 use crate::{
     explanation::story::{Delivery, Fact, Obstacle, Payload},
     text::clip,
@@ -34,7 +34,7 @@ pub(super) struct Message {
     /// Of all its bytes. Different messages can have the same text.
     pub hash: u64,
     pub read_at: Option<u64>,
-    /// Whether its receiver has closed the connection.
+    /// Whether its receiver has closed the connection, or has got other bytes in its place.
     is_refused: bool,
     /// The time at which its sender got a reply from a fault, and the first line of that.
     injected: Option<(u64, String)>,
@@ -43,10 +43,7 @@ pub(super) struct Message {
 #[derive(Default)]
 struct Stream {
     process: u32,
-    sent: u64,
-    read: u64,
-    /// The number of each unread message, after the position of its first byte.
-    unread: VecDeque<(u64, usize)>,
+    position: StreamPosition,
     /// The number of the last message, if that is a header of HTTP whose body may follow.
     header: Option<usize>,
     is_refused: bool,
@@ -84,16 +81,17 @@ impl Traffic {
                     self.replace_reply(flow.id, event.time, bytes);
                 }
                 let Some(stream) = self.streams.get_mut(&flow.id).filter(|stream| !stream.is_replaced) else { return };
-                stream.read += bytes.len() as u64;
-                let count = stream.unread.partition_point(|(offset, _)| *offset < stream.read);
-                for (_, number) in Vec::from_iter(stream.unread.drain(..count)) {
-                    self.change(number, |message| message.read_at = Some(event.time));
+                for (number, is_read) in stream.position.receive(bytes) {
+                    self.change(number, |message| {
+                        (message.read_at, message.is_refused) =
+                            (is_read.then_some(event.time), message.is_refused || !is_read);
+                    });
                 }
             }
             Action::Close(flow) => {
                 let stream = self.streams.entry(flow.id.reversed()).or_default();
                 stream.is_refused = true;
-                for (_, number) in std::mem::take(&mut stream.unread) {
+                for number in stream.position.close() {
                     self.change(number, |message| message.is_refused = true);
                 }
             }
@@ -119,7 +117,7 @@ impl Traffic {
 
     fn add(&mut self, &Event { time, process, .. }: &Event, sender: Party, flow: Flow, bytes: &[u8]) {
         let (interim, bytes) = bytes.split_at(interim_length(bytes));
-        self.streams.entry(flow.id).or_default().sent += interim.len() as u64;
+        self.streams.entry(flow.id).or_default().position.skip(interim);
         if bytes.is_empty() {
             return;
         }
@@ -138,9 +136,9 @@ impl Traffic {
         stream.process = process;
         stream.last = Some(number);
         stream.passes_on_injected |= is_injected(bytes);
-        stream.unread.pop_back_if(|(_, unread)| *unread == number);
-        stream.unread.extend(flow.id.is_stream().then_some((stream.sent, number)));
-        stream.sent += bytes.len() as u64;
+        if flow.id.is_stream() {
+            stream.position.send(number, bytes);
+        }
         let (text, is_refused) = (readable(bytes), stream.is_refused);
         let hash = BuildHasherDefault::<DefaultHasher>::new().hash_one(bytes);
         if header.is_some() {
