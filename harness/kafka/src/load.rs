@@ -1,7 +1,7 @@
 //! The client for the workload `kafka`. Each key is a partition of one topic.
 
 use crate::admin::{
-    Admin, Error, Partition, Target,
+    Admin, Code, Error, Partition, Target,
     batch::{self, Record},
     message::{Fetch, OffsetCommit, OffsetFetch, Produce},
 };
@@ -90,8 +90,12 @@ impl LoadClient {
 
     async fn poll(&mut self, partition: &Partition, offset: i64, limit: Duration) -> Result<Vec<Record>, Error> {
         let request = Fetch { partition, offset };
-        let fetched = self.admin.ask_once(&Target::Leader(partition.clone()), &request, limit).await?;
-        let mut records = batch::committed(fetched.batches);
+        let mut records = match self.admin.ask_once(&Target::Leader(partition.clone()), &request, limit).await {
+            Ok(fetched) => batch::committed(fetched.batches),
+            // The log lacks this offset. That is an answer about its content, which the checker has to judge.
+            Err(Error::Code(Code::OUT_OF_RANGE)) => Vec::new(),
+            Err(error) => return Err(error),
+        };
         records.retain(|record| record.offset >= offset);
         Ok(records)
     }

@@ -63,6 +63,7 @@ const NAMES: [(i16, &str); 33] = [
 
 impl Code {
     pub const NONE: Code = Code(0);
+    pub const OUT_OF_RANGE: Code = Code(1);
     pub const UNKNOWN_TOPIC: Code = Code(3);
     pub const NO_LEADER: Code = Code(5);
     pub const FEW_REPLICAS: Code = Code(19);

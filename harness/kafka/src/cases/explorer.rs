@@ -68,6 +68,8 @@ pub struct Explorer {
     tally: Arc<Mutex<Tally>>,
     /// The abilities of the library that the broker can serve.
     abilities: Arc<BTreeSet<Ability>>,
+    /// The reasons why the other abilities are left out.
+    omissions: Vec<String>,
     plan: Option<Plan>,
     tasks: JoinSet<Report>,
     running: BTreeMap<Id, (Case, Arc<Adapter>)>,
@@ -86,6 +88,7 @@ impl Explorer {
             pool: Pool::new(command, run.client_log(), limit),
             tally: Arc::default(),
             abilities: Arc::default(),
+            omissions: Vec::new(),
             plan: None,
             tasks: JoinSet::new(),
             running: BTreeMap::new(),
@@ -119,14 +122,14 @@ impl Explorer {
                 times::SESSION.as_millis()
             ));
         }
-        self.abilities = Arc::new(library.abilities);
-        let mut tally = lock(&self.tally);
-        (tally.library, tally.omissions) = (library.name, omissions);
+        (self.abilities, self.omissions) = (Arc::new(library.abilities), omissions);
+        lock(&self.tally).library = library.name;
         Ok(())
     }
 
     pub async fn run(&mut self, mode: Mode) -> ! {
         let mut admin = self.admin(Duration::ZERO);
+        lock(&self.tally).omissions.clone_from(&self.omissions);
         if mode == Mode::Exploring {
             self.plan = Some(Plan::new(&self.abilities, self.seed));
         }

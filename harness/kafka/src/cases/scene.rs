@@ -316,14 +316,15 @@ impl Scene {
         let judged = alarm::judge(&self.history(), &self.setting.abilities, is_clean);
         let mut alarms = Vec::from_iter(judged.alarm.into_iter().chain(state.alarm.take()));
         alarms.dedup_by_key(|alarm| alarm.symptom.depends_on_time());
-        // A failure of the proxy or of the auditor may have stalled the library.
-        alarms.retain(|alarm| state.doubt.is_none() || !alarm.symptom.depends_on_time());
+        // A failure of the proxy or of the auditor, or a malformed answer, may have stalled the case.
+        let doubt = state.doubt.take().or(judged.doubt);
+        alarms.retain(|alarm| doubt.is_none() || !alarm.symptom.depends_on_time());
         let fault = self.case.fault.clone().filter(|_| traffic.harm().is_some());
         Report {
             has_missed: fault != self.case.fault,
             case: Case { fault, ..self.case.clone() },
             alarms,
-            doubt: state.doubt.take().or(judged.doubt),
+            doubt,
             last_places,
             trace: std::mem::take(&mut lock(&self.trace)),
             events: judged.events,

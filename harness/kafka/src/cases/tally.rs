@@ -27,8 +27,8 @@ pub struct Tally {
     judged: BTreeMap<Scenario, u64>,
     /// The cases whose faults have hit no request.
     missed: u64,
-    /// The number of the cases that were not judged in full, and the first reason.
-    spoiled: Option<(u64, String)>,
+    /// For each scenario, the number of the cases that were not judged in full, and the first reason.
+    spoiled: BTreeMap<Scenario, (u64, String)>,
     /// The cases that had not ended in time.
     pub unfinished: u64,
     /// The numbers of the cases that have not begun: those up to the first rank, and all.
@@ -57,7 +57,9 @@ impl Tally {
 
     pub fn add(&mut self, run: &RunDir, report: &Report) {
         match (&report.doubt, report.has_missed) {
-            (Some(reason), _) if report.alarms.is_empty() => self.spoiled.get_or_insert((0, reason.clone())).0 += 1,
+            (Some(reason), _) if report.alarms.is_empty() => {
+                self.spoiled.entry(report.case.scenario).or_insert((0, reason.clone())).0 += 1
+            }
             (_, true) => self.missed += 1,
             _ => *self.judged.entry(report.case.scenario).or_default() += 1,
         }
@@ -134,8 +136,11 @@ impl Tally {
     /// Returns why the cases prove nothing.
     fn lack(&self) -> Option<String> {
         let judged = self.judged();
-        match &self.spoiled {
-            Some((spoiled, reason)) if *spoiled > judged => Some(format!("most small cases were not judged: {reason}")),
+        let mut spoiled = self.spoiled.iter();
+        match spoiled.find(|(scenario, (spoiled, _))| self.judged.get(scenario).is_none_or(|judged| judged < spoiled)) {
+            Some((scenario, (_, reason))) => {
+                Some(format!("most small cases of `{}` were not judged: {reason}", name_of(scenario)))
+            }
             _ if judged == 0 && self.missed > 0 => Some("the fault of each small case has hit no request".to_owned()),
             _ if judged == 0 && self.obstacle.is_none() => Some("no small case has ended in time".to_owned()),
             _ => None,
@@ -159,9 +164,10 @@ impl Tally {
             notes.push(format!("{controls} did not reach the end, and so got no faults; the first is {first}"));
         }
         notes.extend((self.missed > 0).then(|| format!("in {}, the fault hit no request", cases(self.missed))));
-        notes.extend(
-            self.spoiled.iter().map(|(number, why)| format!("{} had no verdict; in the first, {why}", cases(*number))),
-        );
+        if let Some((_, reason)) = self.spoiled.values().next() {
+            let number = self.spoiled.values().map(|(number, _)| number).sum();
+            notes.push(format!("{} had no verdict; in one, {reason}", cases(number)));
+        }
         let mut vanished = self.repeats.iter().filter(|(_, finding)| finding.is_none());
         if let Some((group, _)) = vanished.next() {
             let Failed { case, alarm } = &self.suspects[*group].members()[0];
@@ -172,5 +178,42 @@ impl Tally {
             notes.push(format!("{} stalled or failed under the nemesis, which is not judged", cases(self.excused)));
         }
         notes
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{
+        super::alarm::{Goal, Symptom},
+        *,
+    };
+
+    fn report(scenario: Scenario, alarms: Vec<Alarm>, doubt: Option<&str>) -> Report {
+        let (last_places, trace, events) = Default::default();
+        let (case, doubt) = (Case::control(scenario, &[]), doubt.map(str::to_owned));
+        Report { case, has_missed: false, alarms, doubt, last_places, trace, events, has_left_client: false }
+    }
+
+    #[test]
+    fn the_cases_of_one_scenario_do_not_stand_for_those_of_another() {
+        let (mut tally, run) = (Tally::default(), RunDir::new("unused"));
+        (0..5).for_each(|_| tally.add(&run, &report(Scenario::Produce, Vec::new(), None)));
+        tally.add(&run, &report(Scenario::Read, Vec::new(), Some("a step is malformed")));
+        assert_eq!(tally.lack().unwrap(), "most small cases of `read` were not judged: a step is malformed");
+        tally.add(&run, &report(Scenario::Read, Vec::new(), None));
+        assert_eq!(tally.lack(), None);
+    }
+
+    #[test]
+    fn a_stall_stays_undecided_until_it_has_run_alone() {
+        let (mut tally, stall) = (Tally::default(), Alarm::new(Symptom::Stall(Goal::Send), ""));
+        tally.add(&RunDir::new("unused"), &report(Scenario::Produce, vec![stall], None));
+        tally.unfinished = 2;
+        assert!(tally.doubts()[0].starts_with("1 failure of small cases could not be repeated alone"));
+        tally.add_repeat(0, None);
+        assert_eq!(tally.doubts(), [""; 0]);
+        assert!(
+            tally.notes()[0].starts_with("2 small cases had not ended") && tally.notes()[1].contains("did not repeat")
+        );
     }
 }

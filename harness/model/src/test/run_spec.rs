@@ -10,6 +10,8 @@ use std::{
 };
 
 const SHORT_LOAD_MS: u64 = 1000;
+/// Operations a second. With fewer, so short a load may lack a kind of operation, and the run would prove nothing.
+const SHORT_LOAD_RATE: f64 = 100.0;
 
 /// The settings of the released [`Test`], and all others. It is saved as `test.json`, and goes whole into simulations,
 /// replays and the trials of a search. The default of a new field has to mean what runs without that field did.
@@ -98,7 +100,9 @@ impl RunSpec {
 
     /// Returns the test that tries these stored cases. They run after the load, so that can be short.
     pub fn with_only_cases(&self, cases: Vec<String>) -> RunSpec {
-        let test = self.with(|base| Test { time_limit_ms: SHORT_LOAD_MS, nemesis: Vec::new(), pacing: None, ..base });
+        let rate = self.rate.map(|rate| if rate > 0.0 { rate.max(SHORT_LOAD_RATE) } else { rate });
+        let test =
+            self.with(|base| Test { time_limit_ms: SHORT_LOAD_MS, rate, nemesis: Vec::new(), pacing: None, ..base });
         RunSpec { cases, features: Vec::new(), ..test }
     }
 

@@ -68,7 +68,7 @@ impl PlannedFault {
         let is_request = |content: &Content| matches!(content, Content::Request(_)) || *content == Content::ANY;
         if awaited.as_ref().is_some_and(|kind| kind.is_answer || !is_request(&kind.content)) {
             Some(
-                "its `at_message` has to name a request, as in \"clients sends `PUT /orders/*`\" or \"app sends `Produce`\"",
+                "its `at_message` has to name a request, in the exact spelling of a known name, as in \"clients sends `PUT /orders/*`\" or \"app sends `Produce`\"",
             )
         } else if awaited.as_ref().and_then(|kind| kind.request()).is_some_and(|request| !request.may_get(answer)) {
             Some("no correct server gives this answer to the request in its `at_message`")
