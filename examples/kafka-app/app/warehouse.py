@@ -45,8 +45,8 @@ while True:
     message = consumer.poll(1)
     if message is None or message.error():
         continue
-    execute("INSERT OR IGNORE INTO shipments VALUES (?)", message.value().decode())
+    execute("INSERT OR IGNORE INTO shipments VALUES (?)", (message.value() or b"").decode())
     try:
-        consumer.commit(message, asynchronous=False)
+        consumer.commit(message=message, asynchronous=False)
     except KafkaException as error:
         print(f"the commit has failed: {error}", flush=True)

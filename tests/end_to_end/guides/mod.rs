@@ -1,4 +1,4 @@
-//! Runs the commands of the guides. The test of the guide to Compose is in `stacks`, which builds images.
+//! Runs the commands of the guides. The tests of the guides to Compose and Kafka are in `stacks`, which builds images.
 
 mod reader;
 
@@ -12,7 +12,7 @@ const EXACT: &str = "exact: the same fingerprint";
 
 #[test]
 fn the_guides_show_the_files_of_the_examples() {
-    for guide in ["tutorial", "cluster", "raft", "embedded-store", "compose", "application", "s3"] {
+    for guide in ["tutorial", "cluster", "raft", "embedded-store", "compose", "application", "s3", "kafka"] {
         Reader::of(guide).skim();
     }
 }

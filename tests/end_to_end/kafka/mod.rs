@@ -12,7 +12,7 @@ use std::{
 const PATIENT: &str = "--operation-timeout 10s --recovery 2m --seed 1";
 const TOO_SLOW: &str = "too slow to judge a stall";
 
-fn installed(name: &str) -> PathBuf {
+pub fn installed(name: &str) -> PathBuf {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("target/kafka").join(name);
     assert!(path.exists(), "run `.ci/kafka install` first");
     path

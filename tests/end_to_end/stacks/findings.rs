@@ -3,6 +3,7 @@
 use super::{Config, Stack, shell, words};
 use crate::guides::{FIXED_SEARCH, Reader};
 use std::fs;
+use whitewater_model::shell::quote;
 
 const SERVER: &str = r#"#!/bin/sh
 echo '{"antithesis_setup": {"status": "complete"}}' >>"$ANTITHESIS_OUTPUT_DIR/sdk.jsonl"
@@ -51,12 +52,56 @@ fn a_template_in_an_image_fails_and_replays_with_its_own_image_or_its_packed_fil
 }
 
 fn with_python_image() -> Stack {
+    let stack = with_python();
+    stack.build("python:3-slim", &Config::default());
+    stack
+}
+
+fn with_python() -> Stack {
     let stack = Stack::new();
     let library = shell("/usr/bin/python3 -c 'import os; print(os.path.dirname(os.__file__))'");
     let parts = shell(&format!("ls -d {}/* | grep -vE '/(config-.*|test)$' | xargs", library.trim()));
     stack.install(&format!("/usr/bin/python3 {}", parts.trim()));
-    stack.build("python:3-slim", &Config::default());
     stack
+}
+
+/// The official image lets the same class of Kafka turn its variables into settings, and format the storage.
+const BROKER: &str = r#"#!/bin/sh
+java="/opt/java/bin/java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -cp /opt/kafka/*"
+set -f
+export CLUSTER_ID=V2hpdGV3YXRlckthZmthMQ
+mkdir -p /tmp/none /tmp/config
+touch /tmp/none/log4j2.yaml /tmp/none/tools-log4j2.yaml
+$java kafka.docker.KafkaDockerWrapper setup --default-configs-dir /tmp/none --mounted-configs-dir /tmp/none \
+  --final-configs-dir /tmp/config
+exec $java kafka.Kafka /tmp/config/server.properties
+"#;
+
+#[test]
+#[ignore = "needs BusyBox, Python with pip, curl, Kafka and a sandbox"]
+fn the_guide_to_kafka_finds_and_repairs_the_double_shipment() {
+    let stack = with_python();
+    let files = quote(stack.path("files"));
+    shell(&format!(
+        "/usr/bin/python3 -m pip install --target {files}/usr/lib/python3/dist-packages confluent-kafka==2.17.0"
+    ));
+    // Its wheel and the JVM need these parts of the C library.
+    stack.install("/bin/bash /lib/*/libdl.so.2 /lib/*/libpthread.so.0 /lib/*/librt.so.1 /lib/*/libresolv.so.2");
+    stack.build("kafka-app", &Config::default());
+    shell(&format!("jlink --add-modules java.se,jdk.unsupported,jdk.management --output {files}/opt/java"));
+    shell(&format!("cp -r {} {files}/opt/kafka", quote(crate::kafka::installed("kafka"))));
+    stack.write("files/bin/broker", BROKER);
+    let volumes = vec!["/var/lib/kafka/data".into()];
+    stack.build("apache/kafka:4.4.0", &Config { command: words("broker"), volumes, ..Config::default() });
+
+    let mut reader = Reader::of("kafka");
+    reader.set_variable("WHITEWATER_IMAGES", stack.path("images"));
+    reader.set_variable("WHITEWATER_CACHE", stack.path("cache"));
+    reader.run(FIXED_SEARCH, &[1], &["was shipped more than once"]);
+    reader.run("--seed 1", &[1], &[]);
+    reader.run("--budget 15m", &[0], &["What happened to `order-", "sent `Produce", "ILLEGAL_GENERATION"]);
+    reader.run("", &[0], &["the same faults now pass"]);
+    reader.finish();
 }
 
 #[test]

@@ -124,7 +124,12 @@ impl<'a> Draft<'a> {
         for exchange in &timeline.exchanges {
             self.shown_triggers.push(exchange.fault);
             for step in exchange.path.steps.iter().filter(|step| step.kind != Kind::Context) {
-                self.add(Rank::Useful, step.clone());
+                // A long message is shortened in another way if it has the ID, and would seem to be sent twice.
+                let is_same =
+                    |known: &PathStep| (known.time, &known.from, &known.to) == (step.time, &step.from, &step.to);
+                if step.to.is_none() || !self.steps.iter().any(|(_, known)| is_same(known)) {
+                    self.add(Rank::Useful, step.clone());
+                }
             }
         }
     }
