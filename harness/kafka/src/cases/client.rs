@@ -190,10 +190,12 @@ impl Client {
             scene.trace(label, Importance::Routine, format!("calls {request} {shown}"));
         }
         let (since, mut answer) = (scene.now(), pin!(scene.setting.adapter.call(&self.name, request, fields)));
+        scene.note_call(&self.name, Some(request));
         let answer = loop {
             tokio::select! {
                 biased;
                 true = async { condition.wait_for(|it| it.is_gone).await.is_ok() } => {
+                    scene.note_call(&self.name, None);
                     return Ok(Err(Failure { text: "the client was killed".to_owned(), then: Then::Replace }));
                 }
                 answer = &mut answer => break answer?,
@@ -203,6 +205,7 @@ impl Client {
                 },
             }
         };
+        scene.note_call(&self.name, None);
         match &answer {
             Err(failure) => self.note_failure(request, failure),
             Ok(_) if request == "poll" => {}

@@ -5,7 +5,7 @@
 use super::{
     alarm::Alarm,
     case::{Case, Scenario, name_of, times},
-    finding::{Failed, Finding, gather},
+    finding::{Failed, Finding, Group},
     plan::{self, Plan},
     pool::{Pool, delay_of},
     scene::{self, Report, Setting},
@@ -199,6 +199,11 @@ impl Explorer {
             report.case.smaller().for_each(|smaller| plan.hasten(smaller));
         }
         if case.fault.is_some() {
+            // The fault may be innocent, if the violation needs a race that the control has missed.
+            let mut violations = report.alarms.iter().filter(|alarm| !alarm.symptom.depends_on_time());
+            if violations.any(|alarm| !tally.needs_no_fault(case.scenario, alarm)) {
+                plan.repeat(Case::control(case.scenario, &[]));
+            }
             return;
         }
         if report.doubt.is_none() && !report.alarms.iter().any(|alarm| alarm.symptom.is_standstill()) {
@@ -232,7 +237,7 @@ impl Explorer {
 
     /// A failure counts if a case of its group shows it again.
     async fn repeat_suspects(&mut self) -> Result<(), String> {
-        lock(&self.tally).explain_suspects();
+        lock(&self.tally).gather_suspects();
         let groups = Vec::from_iter(lock(&self.tally).suspects.iter().take(REPEATS_MAX).map(|it| it.sample(COPIES)));
         for (group, reports) in self.run_alone(&groups).await?.into_iter().enumerate() {
             let mut tally = lock(&self.tally);
@@ -269,8 +274,12 @@ impl Explorer {
         }
         for (report, alarm) in alarms(&reports) {
             if alarm.symptom.depends_on_time() {
-                let group = gather(&mut tally.suspects, Failed { case: report.case.clone(), alarm: alarm.clone() });
-                tally.add_repeat(group, Some(Finding::new(&self.run, report, alarm)));
+                let failed = Failed { case: report.case.clone(), alarm: alarm.clone() };
+                if !tally.suspects.iter().any(|group| group.smallest().identity() == failed.identity()) {
+                    let group = tally.suspects.len();
+                    tally.suspects.push(Group::of(failed));
+                    tally.add_repeat(group, Some(Finding::new(&self.run, report, alarm)));
+                }
             } else {
                 tally.add_violation(&self.run, report, alarm);
             }

@@ -172,6 +172,11 @@ impl Harm {
         }
     }
 
+    /// Returns whether its request only marks the time from which on it disturbs the whole client.
+    pub fn hits_all_requests(&self) -> bool {
+        matches!(self, Harm::CutOff { .. } | Harm::Pause | Harm::Kill)
+    }
+
     /// Returns whether it fails a single request, in a way that the protocol means to be retried.
     pub fn is_retriable(&self) -> bool {
         match self {

@@ -1,6 +1,10 @@
 //! Gathers the failed cases of one bug, and writes the smallest one down.
 
-use super::{alarm::Alarm, case::Case, scene::Report};
+use super::{
+    alarm::{Alarm, Symptom},
+    case::Case,
+    scene::Report,
+};
 use std::{fs, io, time::Instant};
 use whitewater_engine::system::{Damage, Excuse};
 use whitewater_model::{
@@ -23,73 +27,95 @@ pub struct Failed {
 
 impl Failed {
     /// Returns whether both have one harm at one kind of request.
-    pub fn has_fault_of(&self, other: &Failed) -> bool {
+    fn has_fault_of(&self, other: &Failed) -> bool {
         let faults = self.case.fault.as_ref().zip(other.case.fault.as_ref());
         faults.is_some_and(|(one, other)| one.place.api() == other.place.api() && one.harm.kind() == other.harm.kind())
     }
 
-    /// Two failures are taken for one bug if they have one fault, one last error, or one symptom at one kind of request. A
-    /// failure without a fault also stands for the same one with a fault, unless a busy machine is a likely cause.
+    /// Returns whether both have one symptom, and also one last error, one call that hangs, or one target of their faults. A failure
+    /// without a fault also stands for the same one with a fault, unless a busy machine is a likely cause.
     fn is_like(&self, other: &Failed) -> bool {
         let [symptom, others] = [self, other].map(|failed| failed.alarm.symptom);
-        if symptom.depends_on_time() != others.depends_on_time() {
-            return false;
-        }
         let is_alike = symptom.is_like(others) && self.case.scenario == other.case.scenario;
         let has_same_error = symptom.is_standstill()
-            && symptom == others
             && !self.alarm.detail.is_empty()
             && masked(&self.alarm.detail) == masked(&other.alarm.detail);
+        let has_same_sign = symptom == others && (has_same_error || matches!(symptom, Symptom::Hang(_)));
         let includes = |small: &Case, large: &Case| {
             small.fault.is_none()
                 && small.habits.is_subset(&large.habits)
                 && (large.fault.is_none() || !symptom.is_standstill())
         };
         let has_same_place = match (&self.case.fault, &other.case.fault) {
-            (Some(one), Some(another)) => one.place.api() == another.place.api(),
+            (Some(one), Some(another)) => {
+                one.place.api() == another.place.api()
+                    || one.harm.hits_all_requests() && another.harm.hits_all_requests()
+            }
             _ => includes(&self.case, &other.case) || includes(&other.case, &self.case),
         };
-        self.has_fault_of(other) || has_same_error || is_alike && has_same_place
+        has_same_sign || is_alike && has_same_place
+    }
+
+    /// Returns whether it may be another effect of the other's cause. A stall does not explain a violation, and nothing
+    /// excuses a call that ignores its timeout.
+    pub fn may_follow(&self, other: &Failed) -> bool {
+        let [symptom, others] = [self, other].map(|failed| failed.alarm.symptom);
+        self.has_fault_of(other)
+            && (self.case.scenario == other.case.scenario || symptom == others)
+            && (symptom.depends_on_time() || !others.depends_on_time())
+            && !matches!(symptom, Symptom::Hang(_))
+    }
+
+    pub fn identity(&self) -> Identity {
+        Identity::of_case(self.alarm.symptom.property(), &self.case.constructs())
     }
 }
 
 /// The failed cases of one bug.
-#[derive(Default)]
-pub struct Group(Vec<Failed>);
+pub struct Group {
+    pub members: Vec<Failed>,
+    /// The members that draw further ones into it, from the smallest on. One that has joined only by its fault could draw in
+    /// all cases of another bug.
+    anchors: Vec<Failed>,
+}
 
 impl Group {
-    pub fn has_place_for(&self, failed: &Failed) -> bool {
-        self.0.iter().any(|known| known.is_like(failed))
+    pub fn of(failed: Failed) -> Group {
+        Group { members: vec![failed.clone()], anchors: vec![failed] }
     }
 
-    /// Keeps the smallest case first.
-    pub fn add(&mut self, failed: Failed) {
-        let position = self.0.partition_point(|known| known.case.size() <= failed.case.size());
-        self.0.insert(position, failed);
+    pub fn smallest(&self) -> &Failed {
+        &self.anchors[0]
+    }
+
+    pub fn has_place_for(&self, failed: &Failed) -> bool {
+        self.members.iter().any(|known| known.is_like(failed) || failed.may_follow(known))
     }
 
     /// Returns so many cases, from the smallest to the largest. A busy machine may have caused some.
     pub fn sample(&self, count: usize) -> Vec<Case> {
-        (0..count).map(|position| self.0[position * self.0.len() / count].case.clone()).collect()
-    }
-
-    pub fn into_members(self) -> Vec<Failed> {
-        self.0
-    }
-
-    pub fn members(&self) -> &[Failed] {
-        &self.0
+        (0..count).map(|position| self.anchors[position * self.anchors.len() / count].case.clone()).collect()
     }
 }
 
-/// Adds a failed case to the group of its bug.
-pub fn gather(groups: &mut Vec<Group>, failed: Failed) -> usize {
-    let position = groups.iter().position(|group| group.has_place_for(&failed)).unwrap_or_else(|| {
-        groups.push(Group::default());
-        groups.len() - 1
-    });
-    groups[position].add(failed);
-    position
+/// Returns a group for each bug. The smallest cases found the groups, so the order in which the cases have run does not matter.
+pub fn gather(mut failures: Vec<Failed>) -> Vec<Group> {
+    failures.sort_by(|one, other| one.case.size().cmp(&other.case.size()));
+    let mut groups = Vec::<Group>::new();
+    for failed in failures {
+        let find = |fits: fn(&Failed, &Failed) -> bool| {
+            groups.iter().position(|group| group.anchors.iter().any(|anchor| fits(&failed, anchor)))
+        };
+        match (find(Failed::is_like), find(Failed::may_follow)) {
+            (Some(position), _) => {
+                groups[position].anchors.push(failed.clone());
+                groups[position].members.push(failed);
+            }
+            (None, Some(position)) => groups[position].members.push(failed),
+            (None, None) => groups.push(Group::of(failed)),
+        }
+    }
+    groups
 }
 
 /// A failure that counts.
@@ -106,7 +132,7 @@ impl Finding {
     /// Saves the files of a failed case.
     pub fn new(run: &RunDir, report: &Report, alarm: &Alarm) -> Finding {
         let failed = Failed { case: report.case.clone(), alarm: alarm.clone() };
-        let identity = Identity::of_case(alarm.symptom.property(), &failed.case.constructs());
+        let identity = failed.identity();
         let save = |extension: &str, text: String| {
             let file = identity.case_file(run, extension).expect("it is the identity of a case");
             fs::create_dir_all(run.cases()).and_then(|()| fs::write(&file, text))?;
@@ -169,12 +195,13 @@ fn list_others(case: &Case, others: &[Failed]) -> Option<String> {
 mod tests {
     use super::{
         super::{
-            alarm::{Goal, Symptom},
+            alarm::Goal,
             case::Scenario,
             fault::{Fault, Harm, Phase, Place, Role},
         },
         *,
     };
+    use std::collections::BTreeSet;
 
     fn failed(request: &str, harm: Harm, symptom: Symptom, detail: &str) -> Failed {
         let place = Place { number: 1, role: Role::Producer, phase: Phase::Start, request: request.to_owned() };
@@ -182,18 +209,36 @@ mod tests {
         Failed { case, alarm: Alarm::new(symptom, detail) }
     }
 
+    /// Returns the details of the members of each group.
+    fn grouped(failures: &[Failed]) -> Vec<String> {
+        let details = |group: Group| BTreeSet::from_iter(group.members.into_iter().map(|it| it.alarm.detail));
+        let groups = gather(failures.to_vec()).into_iter().map(|group| Vec::from_iter(details(group)).join(" "));
+        Vec::from_iter(BTreeSet::from_iter(groups))
+    }
+
     #[test]
     fn failures_are_one_bug_only_if_they_have_much_in_common() {
         let (late, stall) = (Harm::LateRequest { steps: 1 }, Symptom::Stall(Goal::Commit));
         let failures = [
-            failed("EndTxn commit", late.clone(), Symptom::Violation("G1a"), ""),
-            failed("EndTxn abort", late.clone(), Symptom::Violation("Torn Transaction"), ""),
-            failed("InitProducerId transactional", late.clone(), Symptom::Violation("Lost Message"), ""),
-            failed("EndTxn commit", late, stall, "timed out after 3 s"),
+            failed("EndTxn commit", late.clone(), Symptom::Violation("G1a"), "a"),
+            failed("EndTxn abort", late.clone(), Symptom::Violation("Torn Transaction"), "b"),
+            failed("InitProducerId transactional", late.clone(), Symptom::Violation("Lost Message"), "c"),
+            failed("AddPartitionsToTxn", Harm::ResetAfter, stall, "timed out after 3 s"),
             failed("Produce", Harm::SlowReply, stall, "timed out after 4 s"),
-            failed("AddPartitionsToTxn", Harm::Kill, stall, "fenced"),
+            failed("Metadata", Harm::Kill, stall, "d"),
+            failed("FindCoordinator transaction", Harm::Pause, stall, "e"),
+            failed("EndTxn abort", late, Symptom::Hang("commit"), "f"),
+            failed("Metadata", Harm::ResetAfter, Symptom::Hang("commit"), "g"),
         ];
-        let mut groups = Vec::new();
-        assert_eq!(failures.map(|failed| gather(&mut groups, failed)), [0, 0, 1, 2, 2, 3]);
+        assert_eq!(grouped(&failures), ["a b", "c", "d e", "f g", "timed out after 3 s timed out after 4 s"]);
+    }
+
+    #[test]
+    fn a_violation_without_a_fault_stands_for_those_that_were_seen_before_it() {
+        let lost = Symptom::Violation("Lost Message");
+        let mut failures = vec![failed("Produce", Harm::Lag, lost, "a"), failed("Metadata", Harm::Lag, lost, "b")];
+        assert_eq!(grouped(&failures), ["a", "b"]);
+        failures.push(Failed { case: Case::control(Scenario::Transact, &[]), alarm: Alarm::new(lost, "c") });
+        assert_eq!(grouped(&failures), ["a b c"]);
     }
 }

@@ -2,7 +2,7 @@
 
 use super::{
     alarm::{self, Alarm, Goal, Symptom},
-    case::{Case, Scenario},
+    case::{Case, Scenario, times},
     fault::{Phase, Place},
     history::{History, OperationId},
     late::LateRequest,
@@ -38,6 +38,8 @@ pub const INPUT: &str = "in";
 pub const OUTPUT: &str = "out";
 pub const PARTITIONS: i32 = 2;
 const PAUSE: Duration = Duration::from_millis(100);
+/// No call has a longer timeout.
+const CALL_LIMIT: Duration = times::REBALANCE.saturating_add(times::REQUEST);
 /// The time that the clients of a case get to close after its end.
 const CLOSE_LIMIT: Duration = Duration::from_secs(15);
 
@@ -100,6 +102,8 @@ struct State {
     transactional_ids: BTreeSet<String>,
     /// The clients that the adapter has, by their names.
     open: BTreeMap<String, Arc<Proxy>>,
+    /// The call that each client is in, with its start.
+    calls: BTreeMap<String, (&'static str, Duration)>,
 }
 
 pub struct Scene {
@@ -254,6 +258,15 @@ impl Scene {
         lock(&self.state).open.remove(name);
     }
 
+    /// Notes the start of a call, or with `None` its end.
+    pub fn note_call(&self, client: &str, call: Option<&'static str>) {
+        let calls = &mut lock(&self.state).calls;
+        match call {
+            Some(call) => calls.insert(client.to_owned(), (call, self.now())),
+            None => calls.remove(client),
+        };
+    }
+
     pub fn note_error(&self, text: &str) {
         text.clone_into(&mut lock(&self.state).last_error);
     }
@@ -284,7 +297,12 @@ impl Scene {
     /// Pauses before the next try for a goal, or gives up.
     pub async fn wait_for(&self, goal: Goal, since: Duration) -> Result<(), Stop> {
         if self.patience_left(since).is_zero() {
-            return Err(Stop::Alarm(self.alarm(Symptom::Stall(goal))));
+            // A call that has outlasted all its timeouts is the cause of the stall.
+            let oldest = lock(&self.state).calls.values().copied().min_by_key(|(_, start)| *start);
+            let hanging =
+                oldest.filter(|(_, start)| self.now() > (*start).max(self.traffic().calm_from()) + CALL_LIMIT);
+            let symptom = hanging.map_or(Symptom::Stall(goal), |(call, _)| Symptom::Hang(call));
+            return Err(Stop::Alarm(self.alarm(symptom)));
         }
         sleep(PAUSE.max((self.now() - since) / 20)).await;
         Ok(())

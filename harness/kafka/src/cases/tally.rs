@@ -39,10 +39,12 @@ pub struct Tally {
     pub omissions: Vec<String>,
     /// The reason why no further case can run.
     pub obstacle: Option<String>,
-    violations: Vec<Group>,
-    /// The smallest case of each group of violations.
-    findings: BTreeMap<usize, Finding>,
-    /// The failures that depend on time.
+    violations: Vec<Failed>,
+    /// The smallest violation of each identity, whose files are saved.
+    findings: Vec<Finding>,
+    /// The failures that depend on time, until they are gathered. Those that a violation explains then stay here.
+    stalls: Vec<Failed>,
+    /// The groups of the other ones.
     pub suspects: Vec<Group>,
     /// For each group of those that has run alone: its failure there, if it had one.
     repeats: BTreeMap<usize, Option<Finding>>,
@@ -69,30 +71,33 @@ impl Tally {
             } else if self.has_faults {
                 self.excused += 1;
             } else {
-                gather(&mut self.suspects, Failed { case: report.case.clone(), alarm: alarm.clone() });
+                self.stalls.push(Failed { case: report.case.clone(), alarm: alarm.clone() });
             }
         }
     }
 
     pub fn add_violation(&mut self, run: &RunDir, report: &Report, alarm: &Alarm) {
-        let group = gather(&mut self.violations, Failed { case: report.case.clone(), alarm: alarm.clone() });
-        if self.findings.get(&group).is_none_or(|known| report.case.size() < known.failed.case.size()) {
-            self.findings.insert(group, Finding::new(run, report, alarm));
+        let failed = Failed { case: report.case.clone(), alarm: alarm.clone() };
+        let identity = failed.identity();
+        self.findings
+            .retain(|known| known.failed.identity() != identity || known.failed.case.size() <= failed.case.size());
+        if self.findings.iter().all(|known| known.failed.identity() != identity) {
+            self.findings.push(Finding::new(run, report, alarm));
         }
+        self.violations.push(failed);
     }
 
-    /// Adds the suspects to a violation that has the same fault as each of them. They then need no repeat.
-    pub fn explain_suspects(&mut self) {
-        assert!(self.repeats.is_empty(), "they refer to the positions of the suspects");
-        for group in std::mem::take(&mut self.suspects) {
-            let explains = |cause: &&mut Group| {
-                group.members().iter().all(|failed| cause.members().iter().any(|it| it.has_fault_of(failed)))
-            };
-            match self.violations.iter_mut().find(explains) {
-                Some(cause) => group.into_members().into_iter().for_each(|failed| cause.add(failed)),
-                None => self.suspects.push(group),
-            }
-        }
+    /// Returns whether a case without a fault has shown a violation like this one.
+    pub fn needs_no_fault(&self, scenario: Scenario, alarm: &Alarm) -> bool {
+        let is_control = |case: &Case| case.scenario == scenario && case.fault.is_none() && case.habits.is_empty();
+        self.violations.iter().any(|known| is_control(&known.case) && known.alarm.symptom.is_like(alarm.symptom))
+    }
+
+    /// Gathers the failures that depend on time. Those that may follow from a violation need no repeat.
+    pub fn gather_suspects(&mut self) {
+        assert!(self.suspects.is_empty());
+        let open = self.stalls.extract_if(.., |stall| !self.violations.iter().any(|cause| stall.may_follow(cause)));
+        self.suspects = gather(open.collect());
     }
 
     /// Notes the failure that a group of suspects has shown alone, or that it has shown none.
@@ -101,10 +106,18 @@ impl Tally {
     }
 
     pub fn add_to(&self, audit: &mut Audit, node: &str, start: Instant) {
-        let violations = self.findings.iter().map(|(group, finding)| (finding, &self.violations[*group]));
+        let mut groups = gather(self.violations.clone());
+        for stall in &self.stalls {
+            let cause = groups.iter_mut().find(|group| group.members.iter().any(|cause| stall.may_follow(cause)));
+            cause.into_iter().for_each(|group| group.members.push(stall.clone()));
+        }
+        let violations = groups.iter().map(|group| {
+            let finding = self.findings.iter().find(|it| it.failed.identity() == group.smallest().identity());
+            (finding.expect("each identity has one"), group)
+        });
         let repeats = self.repeats.iter().filter_map(|(group, it)| Some((it.as_ref()?, &self.suspects[*group])));
         for (finding, group) in violations.chain(repeats) {
-            let mut damage = finding.damage(&self.library, node, start, group.members());
+            let mut damage = finding.damage(&self.library, node, start, &group.members);
             // A case that has met the faults of the nemesis may not fail by itself.
             damage.constructs.take_if(|_| self.has_faults);
             if !audit.damage.iter().any(|it| (it.property, &it.constructs) == (damage.property, &damage.constructs)) {
@@ -124,9 +137,11 @@ impl Tally {
     fn doubts(&self) -> Vec<String> {
         let mut doubts =
             Vec::from_iter(self.obstacle.iter().map(|reason| format!("the small cases have stopped: {reason}")));
-        let open = Vec::from_iter((0..self.suspects.len()).filter(|group| !self.repeats.contains_key(group)));
-        if let Some(first) = open.first() {
-            let Failed { case, alarm } = &self.suspects[*first].members()[0];
+        // An interruption leaves the stalls as they are.
+        let stalls = self.stalls.iter().filter(|stall| !self.violations.iter().any(|cause| stall.may_follow(cause)));
+        let groups = self.suspects.iter().enumerate().filter(|(group, _)| !self.repeats.contains_key(group));
+        let open = Vec::from_iter(groups.map(|(_, group)| group.smallest()).chain(stalls));
+        if let Some(Failed { case, alarm }) = open.first() {
             let failures = plural(open.len() as u64, "failure", "failures");
             doubts.push(format!("{failures} of small cases could not be repeated alone, such as {case}: {alarm}"));
         }
@@ -170,7 +185,7 @@ impl Tally {
         }
         let mut vanished = self.repeats.iter().filter(|(_, finding)| finding.is_none());
         if let Some((group, _)) = vanished.next() {
-            let Failed { case, alarm } = &self.suspects[*group].members()[0];
+            let Failed { case, alarm } = self.suspects[*group].smallest();
             let failures = plural(1 + vanished.count() as u64, "failure", "failures");
             notes.push(format!("{failures} of small cases did not repeat alone, such as {case}: {alarm}"));
         }
@@ -210,6 +225,8 @@ mod tests {
         tally.add(&RunDir::new("unused"), &report(Scenario::Produce, vec![stall], None));
         tally.unfinished = 2;
         assert!(tally.doubts()[0].starts_with("1 failure of small cases could not be repeated alone"));
+        tally.gather_suspects();
+        assert_eq!(tally.doubts().len(), 1);
         tally.add_repeat(0, None);
         assert_eq!(tally.doubts(), [""; 0]);
         assert!(
