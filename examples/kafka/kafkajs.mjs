@@ -87,11 +87,22 @@ function describe(error) {
 }
 
 /**
+ * KafkaJS has no fatal errors, and the abort of a fenced producer may succeed without a request.
+ * @param {any} error the failure of a call within a transaction
+ * @returns {AdvisedError}
+ */
+function advised(error) {
+  const types = [error?.type, error?.cause?.type];
+  const isFenced = types.includes("INVALID_PRODUCER_EPOCH") || types.includes("PRODUCER_FENCED");
+  return new AdvisedError(error, isFenced ? "replace" : "abort");
+}
+
+/**
  * @param {unknown} error
  * @returns {never}
  */
-function adviseAbort(error) {
-  throw new AdvisedError(error, "abort");
+function throwAdvised(error) {
+  throw advised(error);
 }
 
 /** A producer, with the outcomes of its records. */
@@ -154,8 +165,7 @@ class Writer {
       (batches) => withOffsets(records, batches),
       (error) => {
         this.#sendFailure ??= error;
-        // KafkaJS has no fatal errors. If the producer is fenced, its abort fails too.
-        return records.map(([, value]) => ({ value, ...describe(new AdvisedError(error, "abort")) }));
+        return records.map(([, value]) => ({ value, ...describe(advised(error)) }));
       },
     );
     this.#sends.push(results);
@@ -176,7 +186,7 @@ class Writer {
   async #awaitSends() {
     await Promise.all(this.#sends);
     if (this.#sendFailure) {
-      adviseAbort(this.#sendFailure);
+      throwAdvised(this.#sendFailure);
     }
   }
 
@@ -191,7 +201,7 @@ class Writer {
       consumerGroupId: group,
       topics: [{ topic, partitions }],
     });
-    await added.catch(adviseAbort);
+    await added.catch(throwAdvised);
   }
 
   /** After a failed commit or abort, KafkaJS refuses every call of a transaction, so the advice is "replace". */
@@ -401,7 +411,7 @@ class Reader {
     const { topic } = this.subscription;
     const positions = offsets.map(([partition, offset]) => ({ topic, partition, offset: String(offset) }));
     // KafkaJS has made its retries, and rejoins the group by itself, so the consumer goes on.
-    await this.#consumer.commitOffsets(positions).catch(adviseAbort);
+    await this.#consumer.commitOffsets(positions).catch(throwAdvised);
   }
 
   /** @param {Offsets} offsets */

@@ -91,6 +91,8 @@ pub enum Span {
 pub const LAG: Duration = Duration::from_millis(500);
 pub const SLOW_REPLY: Duration = times::REQUEST.saturating_add(Duration::from_millis(1500));
 const STEPS_MAX: u8 = 3;
+/// Only the batches that are under way get this code. The broker refuses later ones before it appends them.
+const BRIEF_CODE: &str = "NOT_ENOUGH_REPLICAS_AFTER_APPEND";
 
 impl Span {
     pub fn length(self) -> Duration {
@@ -149,8 +151,9 @@ impl Harm {
             harms.push((position == 0 || !Code::RETRIABLE_BEFORE.contains(&&*code), Harm::CodeBefore { code }));
         }
         for code in fitting(&Code::AFTER, Answer::CodeAfter) {
-            harms
-                .extend([Span::Once, Span::Delivery].map(|span| (false, Harm::CodeAfter { code: code.clone(), span })));
+            let spans =
+                [Span::Once, Span::Delivery].into_iter().filter(|span| *span == Span::Once || code != BRIEF_CODE);
+            harms.extend(spans.map(|span| (false, Harm::CodeAfter { code: code.clone(), span })));
         }
         harms.retain(|_| Answer::ResetAfter.fits(kind));
         harms

@@ -5,7 +5,7 @@ use super::{
     case::Case,
     scene::Report,
 };
-use std::{fs, io, time::Instant};
+use std::{collections::BTreeSet, fs, io, time::Instant};
 use whitewater_engine::system::{Damage, Excuse};
 use whitewater_model::{
     mask::masked,
@@ -58,7 +58,7 @@ impl Failed {
 
     /// Returns whether it may be another effect of the other's cause. A stall does not explain a violation, and nothing
     /// excuses a call that ignores its timeout.
-    pub fn may_follow(&self, other: &Failed) -> bool {
+    fn may_follow(&self, other: &Failed) -> bool {
         let [symptom, others] = [self, other].map(|failed| failed.alarm.symptom);
         self.has_fault_of(other)
             && (self.case.scenario == other.case.scenario || symptom == others)
@@ -88,6 +88,11 @@ impl Group {
         &self.anchors[0]
     }
 
+    /// A bug that needs no fault shows under any, so it explains no other failure under one of them.
+    pub fn explains(&self, failed: &Failed) -> bool {
+        self.smallest().case.fault.is_some() && self.anchors.iter().any(|cause| failed.may_follow(cause))
+    }
+
     pub fn has_place_for(&self, failed: &Failed) -> bool {
         self.members.iter().any(|known| known.is_like(failed) || failed.may_follow(known))
     }
@@ -103,10 +108,8 @@ pub fn gather(mut failures: Vec<Failed>) -> Vec<Group> {
     failures.sort_by(|one, other| one.case.size().cmp(&other.case.size()));
     let mut groups = Vec::<Group>::new();
     for failed in failures {
-        let find = |fits: fn(&Failed, &Failed) -> bool| {
-            groups.iter().position(|group| group.anchors.iter().any(|anchor| fits(&failed, anchor)))
-        };
-        match (find(Failed::is_like), find(Failed::may_follow)) {
+        let alike = groups.iter().position(|group| group.anchors.iter().any(|anchor| failed.is_like(anchor)));
+        match (alike, groups.iter().position(|group| group.explains(&failed))) {
             (Some(position), _) => {
                 groups[position].anchors.push(failed.clone());
                 groups[position].members.push(failed);
@@ -176,7 +179,10 @@ impl Finding {
 }
 
 fn list_others(case: &Case, others: &[Failed]) -> Option<String> {
-    let others = Vec::from_iter(others.iter().filter(|other| other.case != *case));
+    let mut others = Vec::from_iter(others.iter().filter(|other| other.case != *case));
+    // The list is cut, so the first case of each property comes first.
+    let mut properties = BTreeSet::new();
+    others.sort_by_cached_key(|other| !properties.insert(other.alarm.symptom.property()));
     let mut names = Vec::new();
     for other in &others {
         let name = format!("{} ({})", other.case, other.alarm.symptom.property());
@@ -201,7 +207,6 @@ mod tests {
         },
         *,
     };
-    use std::collections::BTreeSet;
 
     fn failed(request: &str, harm: Harm, symptom: Symptom, detail: &str) -> Failed {
         let place = Place { number: 1, role: Role::Producer, phase: Phase::Start, request: request.to_owned() };
@@ -240,5 +245,7 @@ mod tests {
         assert_eq!(grouped(&failures), ["a", "b"]);
         failures.push(Failed { case: Case::control(Scenario::Transact, &[]), alarm: Alarm::new(lost, "c") });
         assert_eq!(grouped(&failures), ["a b c"]);
+        failures.push(failed("Produce", Harm::Lag, Symptom::Violation("G1a"), "d"));
+        assert_eq!(grouped(&failures), ["a b c", "d"]);
     }
 }

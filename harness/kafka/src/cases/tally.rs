@@ -96,7 +96,8 @@ impl Tally {
     /// Gathers the failures that depend on time. Those that may follow from a violation need no repeat.
     pub fn gather_suspects(&mut self) {
         assert!(self.suspects.is_empty());
-        let open = self.stalls.extract_if(.., |stall| !self.violations.iter().any(|cause| stall.may_follow(cause)));
+        let causes = gather(self.violations.clone());
+        let open = self.stalls.extract_if(.., |stall| !causes.iter().any(|cause| cause.explains(stall)));
         self.suspects = gather(open.collect());
     }
 
@@ -108,7 +109,7 @@ impl Tally {
     pub fn add_to(&self, audit: &mut Audit, node: &str, start: Instant) {
         let mut groups = gather(self.violations.clone());
         for stall in &self.stalls {
-            let cause = groups.iter_mut().find(|group| group.members.iter().any(|cause| stall.may_follow(cause)));
+            let cause = groups.iter_mut().find(|group| group.explains(stall));
             cause.into_iter().for_each(|group| group.members.push(stall.clone()));
         }
         let violations = groups.iter().map(|group| {
@@ -138,7 +139,8 @@ impl Tally {
         let mut doubts =
             Vec::from_iter(self.obstacle.iter().map(|reason| format!("the small cases have stopped: {reason}")));
         // An interruption leaves the stalls as they are.
-        let stalls = self.stalls.iter().filter(|stall| !self.violations.iter().any(|cause| stall.may_follow(cause)));
+        let causes = gather(self.violations.clone());
+        let stalls = self.stalls.iter().filter(|stall| !causes.iter().any(|cause| cause.explains(stall)));
         let groups = self.suspects.iter().enumerate().filter(|(group, _)| !self.repeats.contains_key(group));
         let open = Vec::from_iter(groups.map(|(_, group)| group.smallest()).chain(stalls));
         if let Some(Failed { case, alarm }) = open.first() {
