@@ -97,7 +97,8 @@ fn the_guide_to_kafka_finds_and_repairs_the_double_shipment() {
     let mut reader = Reader::of("kafka");
     reader.set_variable("WHITEWATER_IMAGES", stack.path("images"));
     reader.set_variable("WHITEWATER_CACHE", stack.path("cache"));
-    reader.run(FIXED_SEARCH, &[1], &["was shipped more than once"]);
+    // With a number of trials, the search would run its saved test dozens of times, and each run starts a broker.
+    reader.run("--seed 1 --deterministic --budget 20m", &[1], &["was shipped more than once"]);
     reader.run("--seed 1", &[1], &[]);
     reader.run("--budget 15m", &[0], &["What happened to `order-", "sent `Produce", "ILLEGAL_GENERATION"]);
     reader.run("", &[0], &["the same faults now pass"]);
