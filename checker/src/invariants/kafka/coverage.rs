@@ -25,7 +25,6 @@ pub fn check<'a>(log: &Log<'a>, findings: &mut Findings<'a>) {
                 start = start.max(offset);
             }
             Step::Committed { offset } if furthest.is_none() => start = start.max(offset),
-            Step::Moved => return,
             _ => {}
         }
     }
@@ -35,6 +34,9 @@ pub fn check<'a>(log: &Log<'a>, findings: &mut Findings<'a>) {
     let Some(entry) = log.between(start, last.offset).iter().find(|it| it.record.send.is_some_and(is_unpolled)) else {
         return;
     };
+    if partition.steps.iter().any(|(_, step)| matches!(step, Step::Moved)) {
+        return findings.allow("skips_in_a_group_whose_member_has_moved");
+    }
     if history.may_hide_records(0, at) {
         return findings.allow("skips_after_a_poll_without_an_answer");
     }

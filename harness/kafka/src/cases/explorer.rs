@@ -272,10 +272,12 @@ impl Explorer {
         for report in &reports {
             tally.add(&self.run, &Report { alarms: Vec::new(), ..report.clone() });
         }
+        let mut reported = Vec::new();
         for (report, alarm) in alarms(&reports) {
             if alarm.symptom.depends_on_time() {
                 let failed = Failed { case: report.case.clone(), alarm: alarm.clone() };
-                if !tally.suspects.iter().any(|group| group.smallest().identity() == failed.identity()) {
+                if !reported.contains(&failed.identity()) {
+                    reported.push(failed.identity());
                     let group = tally.suspects.len();
                     tally.suspects.push(Group::of(failed));
                     tally.add_repeat(group, Some(Finding::new(&self.run, report, alarm)));

@@ -139,6 +139,16 @@ fn some_member_of_a_group_gets_each_record() {
 }
 
 #[test]
+fn a_record_that_a_group_passes_after_a_seek_is_counted() {
+    let text = "0 ok send [[:send :x [0 :a]] [:send :x [1 :b]]]
+                1 ok subscribe [:x]
+                1 ok poll [[:seek [:x]] [:poll {:x [[1 :b]]}]]
+                2 ok audit [[:audit {:x [[0 :a] [1 :b]]}]]";
+    let result = judge(Kafka::default(), history(text));
+    assert!(result.summary.ends_with("allowed: skips in a group whose member has moved (1)"), "{result:?}");
+}
+
+#[test]
 fn a_later_send_of_any_producer_gets_a_higher_offset() {
     let mut sends = history("0 ok send [[:send :x [1 :a]]]\n1 ok send [[:send :x [0 :b]]]");
     assert_eq!(properties(&judge(Kafka::AT_LEAST_ONCE, sends.clone())), ["Order of Offsets"]);
