@@ -29,7 +29,13 @@ use tokio::{
     task::{Id, JoinSet},
     time::{Instant, sleep, timeout_at},
 };
-use whitewater_model::{lock, parallel::threads, seed, store::RunDir};
+use whitewater_model::{
+    lock,
+    parallel::threads,
+    seed,
+    store::RunDir,
+    verdict::{Gap, Topic},
+};
 
 /// A group needs a session to expel a member, and a rebalance to go on without it.
 const PATIENCE: Duration = Duration::from_secs(20);
@@ -69,7 +75,7 @@ pub struct Explorer {
     /// The abilities of the library that the broker can serve.
     abilities: Arc<BTreeSet<Ability>>,
     /// The reasons why the other abilities are left out.
-    omissions: Vec<String>,
+    omissions: Vec<Gap>,
     plan: Option<Plan>,
     tasks: JoinSet<Report>,
     running: BTreeMap<Id, (Case, Arc<Adapter>)>,
@@ -113,14 +119,12 @@ impl Explorer {
             && let Err(error) = admin.ask(&Target::transaction("whitewater"), &InitProducerId("whitewater")).await
         {
             library.abilities.remove(&Ability::Transactions);
-            omissions.push(format!("transactions were not tested, because the broker cannot begin one: {error}"));
+            omissions.push(Gap::skipped(Topic::NoTransactions, &format!(": {error}")));
         }
         if library.abilities.contains(&Ability::Server) && !has_short_sessions(&mut admin).await.unwrap_or(false) {
             library.abilities.remove(&Ability::Server);
-            omissions.push(format!(
-                "the group protocol `consumer` was not tested; the broker has to offer it, with {SESSION_SETTING}={}",
-                times::SESSION.as_millis()
-            ));
+            let detail = format!("; the broker has to offer it, with {SESSION_SETTING}={}", times::SESSION.as_millis());
+            omissions.push(Gap::skipped(Topic::NoServerAssignor, &detail));
         }
         (self.abilities, self.omissions) = (Arc::new(library.abilities), omissions);
         lock(&self.tally).library = library.name;

@@ -14,8 +14,8 @@ use whitewater_engine::system::Audit;
 use whitewater_model::{
     checker::Situation,
     store::RunDir,
-    verdict::{Gap, GapKind, INTEGRITY, Weight},
-    words::{count, plural},
+    verdict::{Gap, GapKind, INTEGRITY, Topic, Weight},
+    words::plural,
 };
 
 #[derive(Default)]
@@ -35,8 +35,8 @@ pub struct Tally {
     pub left: Option<[u64; 2]>,
     /// The controls whose faults were not tried, because they have not reached their ends.
     pub failed_controls: BTreeSet<Case>,
-    /// The reasons why scenarios or habits were left out.
-    pub omissions: Vec<String>,
+    /// The scenarios and habits that were left out.
+    pub omissions: Vec<Gap>,
     /// The reason why no further case can run.
     pub obstacle: Option<String>,
     violations: Vec<Failed>,
@@ -132,7 +132,7 @@ impl Tally {
         let undecided = |it| Gap::new(GapKind::Undecided { checker: INTEGRITY.to_owned() }, Weight::Unknown, it);
         audit.gaps.extend(self.doubts().into_iter().map(undecided));
         audit.gaps.extend(self.lack().map(|sentence| Gap::remark(GapKind::Operations, sentence, !self.has_faults)));
-        audit.gaps.extend(self.notes().into_iter().map(|sentence| Gap::remark(GapKind::Operations, sentence, false)));
+        audit.gaps.extend(self.notes());
     }
 
     fn doubts(&self) -> Vec<String> {
@@ -164,35 +164,36 @@ impl Tally {
         }
     }
 
-    fn notes(&self) -> Vec<String> {
-        let cases = |number: u64| plural(number, "small case", "small cases");
+    fn notes(&self) -> Vec<Gap> {
         let mut notes = self.omissions.clone();
-        if let Some([first, all]) = self.left.filter(|[_, all]| *all > 0) {
-            let (judged, library) = (cases(self.judged()), &self.library);
-            let of_first =
-                if first > 0 { format!(", {} of them of the first rank", count(first)) } else { String::new() };
-            notes.push(format!("{judged} of {library} ran, and {} are left{of_first}", count(all)));
+        if let Some([left_of_first_rank, left]) = self.left.filter(|[_, all]| *all > 0) {
+            let topic =
+                Topic::CasesLeft { library: self.library.clone(), judged: self.judged(), left, left_of_first_rank };
+            notes.push(Gap::skipped(topic, ""));
         }
-        if self.unfinished > 0 {
-            notes.push(format!("{} had not ended with the run, and had no verdict", cases(self.unfinished)));
+        if let Some(smallest) = self.failed_controls.iter().min_by_key(|case| case.size()) {
+            let controls = self.failed_controls.len() as u64;
+            notes.push(Gap::skipped(Topic::FailedControls { controls, smallest: smallest.to_string() }, ""));
         }
-        if let Some(first) = self.failed_controls.iter().min_by_key(|case| case.size()) {
-            let controls = plural(self.failed_controls.len() as u64, "control", "controls");
-            notes.push(format!("{controls} did not reach the end, and so got no faults; the first is {first}"));
+        if self.missed > 0 {
+            notes.push(Gap::skipped(Topic::MissedRequests { cases: self.missed }, ""));
         }
-        notes.extend((self.missed > 0).then(|| format!("in {}, the fault hit no request", cases(self.missed))));
-        if let Some((_, reason)) = self.spoiled.values().next() {
-            let number = self.spoiled.values().map(|(number, _)| number).sum();
-            notes.push(format!("{} had no verdict; in one, {reason}", cases(number)));
+        let cases = self.unfinished + self.spoiled.values().map(|(number, _)| number).sum::<u64>();
+        if cases > 0 {
+            let detail = match self.spoiled.values().next() {
+                Some((_, reason)) => format!("; in one, {reason}"),
+                None => ", because the run ended first".to_owned(),
+            };
+            notes.push(Gap::skipped(Topic::UnjudgedCases { cases }, &detail));
         }
         let mut vanished = self.repeats.iter().filter(|(_, finding)| finding.is_none());
         if let Some((group, _)) = vanished.next() {
             let Failed { case, alarm } = self.suspects[*group].smallest();
-            let failures = plural(1 + vanished.count() as u64, "failure", "failures");
-            notes.push(format!("{failures} of small cases did not repeat alone, such as {case}: {alarm}"));
+            let (failures, example) = (1 + vanished.count() as u64, format!("{case}: {alarm}"));
+            notes.push(Gap::skipped(Topic::FailuresNotAlone { failures, example }, ""));
         }
         if self.excused > 0 {
-            notes.push(format!("{} stalled or failed under the nemesis, which is not judged", cases(self.excused)));
+            notes.push(Gap::skipped(Topic::StallsUnderNemesis, &format!(" ({} in all)", self.excused)));
         }
         notes
     }
@@ -231,8 +232,10 @@ mod tests {
         assert_eq!(tally.doubts().len(), 1);
         tally.add_repeat(0, None);
         assert_eq!(tally.doubts(), [""; 0]);
-        assert!(
-            tally.notes()[0].starts_with("2 small cases had not ended") && tally.notes()[1].contains("did not repeat")
-        );
+        // A search keeps only the topics of a trial that has passed.
+        let topics = Vec::from_iter(tally.notes().into_iter().map(|gap| gap.kind));
+        let example = "produce, no fault: sends keep failing".to_owned();
+        let expected = [Topic::UnjudgedCases { cases: 2 }, Topic::FailuresNotAlone { failures: 1, example }];
+        assert_eq!(topics, expected.map(|topic| GapKind::Skipped { topic }));
     }
 }

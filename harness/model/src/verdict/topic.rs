@@ -1,7 +1,11 @@
 //! The things that a run may leave unchecked, or excuse. A search counts its trials by them.
 
 use super::{Rule, Stall};
-use crate::{checker::raft_messages::NAME as RAFT_MESSAGES, test::Ability, words::role_name};
+use crate::{
+    checker::raft_messages::NAME as RAFT_MESSAGES,
+    test::Ability,
+    words::{count, plural, role_name},
+};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
@@ -128,6 +132,29 @@ pub enum Topic {
     DataOutsideVolumes {
         role: String,
     },
+    CasesLeft {
+        library: String,
+        judged: u64,
+        left: u64,
+        left_of_first_rank: u64,
+    },
+    UnjudgedCases {
+        cases: u64,
+    },
+    MissedRequests {
+        cases: u64,
+    },
+    FailedControls {
+        controls: u64,
+        smallest: String,
+    },
+    FailuresNotAlone {
+        failures: u64,
+        example: String,
+    },
+    StallsUnderNemesis,
+    NoTransactions,
+    NoServerAssignor,
     // Only stored files have such a topic. It is shown and counted, and decides nothing.
     Retired {
         sentence: String,
@@ -257,8 +284,32 @@ impl fmt::Display for Topic {
             Topic::DataOutsideVolumes { role } => {
                 &format!("power failures could not lose what {} wrote outside of its volumes", role_name(role))
             }
+            Topic::CasesLeft { library, judged, left, left_of_first_rank } => {
+                let of_first_rank = match left_of_first_rank {
+                    0 => String::new(),
+                    number => format!(", {} of them of the first rank", count(*number)),
+                };
+                &format!("{} of {library} ran, and {} are left{of_first_rank}", small_cases(*judged), count(*left))
+            }
+            Topic::UnjudgedCases { cases } => &format!("{} had no verdict", small_cases(*cases)),
+            Topic::MissedRequests { cases } => &format!("the fault of {} hit no request", small_cases(*cases)),
+            Topic::FailedControls { controls, smallest } => &format!(
+                "{} did not reach the end, and so got no faults; the first is {smallest}",
+                plural(*controls, "control", "controls")
+            ),
+            Topic::FailuresNotAlone { failures, example } => &format!(
+                "{} of small cases did not repeat alone, such as {example}",
+                plural(*failures, "failure", "failures")
+            ),
+            Topic::StallsUnderNemesis => "stalls and errors of small cases under the nemesis were not judged",
+            Topic::NoTransactions => "transactions were not tested, because the broker cannot begin one",
+            Topic::NoServerAssignor => "the group protocol `consumer` was not tested",
             Topic::Retired { sentence } => sentence,
         };
         f.write_str(sentence)
     }
+}
+
+fn small_cases(number: u64) -> String {
+    plural(number, "small case", "small cases")
 }
