@@ -3,7 +3,7 @@
 use crate::admin::{
     Admin, Code, Error, Partition, Target,
     batch::{self, Record},
-    message::{Fetch, OffsetCommit, OffsetFetch, Produce},
+    message::{Fetch, Isolation, OffsetCommit, OffsetFetch, Produce},
 };
 use serde_json::{Map, Value, json};
 use std::time::Duration;
@@ -89,9 +89,9 @@ impl LoadClient {
     }
 
     async fn poll(&mut self, partition: &Partition, offset: i64, limit: Duration) -> Result<Vec<Record>, Error> {
-        let request = Fetch { partition, offset };
+        let request = Fetch { partition, offset, isolation: Isolation::Uncommitted };
         let mut records = match self.admin.ask_once(&Target::Leader(partition.clone()), &request, limit).await {
-            Ok(fetched) => batch::committed(fetched.batches),
+            Ok(fetched) => batch::records(fetched.batches),
             // The log lacks this offset. That is an answer about its content, which the checker has to judge.
             Err(Error::Code(Code::OUT_OF_RANGE)) => Vec::new(),
             Err(error) => return Err(error),

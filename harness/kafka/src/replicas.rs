@@ -4,7 +4,7 @@ use crate::{
     admin::{
         Admin, Code, Error, Partition, Target,
         batch::{Batch, Content},
-        message::{Fetch, Metadata},
+        message::{Fetch, Isolation, Metadata},
     },
     load::{PARTITIONS, TOPIC},
     servers::Route,
@@ -72,9 +72,9 @@ async fn compare_until(admin: &mut Admin, partition: &Partition, deadline: Insta
 async fn compare(admin: &mut Admin, partition: &Partition) -> Result<Comparison, Error> {
     let layout = admin.ask(&Target::Any, &Metadata(Some(&partition.topic))).await?;
     let placement = layout.partitions.get(&partition.index).ok_or(Error::Code(Code::UNKNOWN_TOPIC))?;
-    let leader = &Target::Leader(partition.clone());
-    let end = admin.ask(leader, &Fetch { partition, offset: 0 }).await?.high_watermark;
-    let original = admin.read(leader, partition, end).await?;
+    let (leader, isolation) = (&Target::Leader(partition.clone()), Isolation::Uncommitted);
+    let end = admin.ask(leader, &Fetch { partition, offset: 0, isolation }).await?.high_watermark;
+    let original = admin.read(leader, partition, isolation, end).await?;
     let mut result = Comparison::Same;
     for replica in placement.replicas.iter().filter(|replica| **replica != placement.leader) {
         let Some((host, port)) = layout.brokers.get(replica).filter(|_| placement.in_sync.contains(replica)) else {
@@ -82,7 +82,7 @@ async fn compare(admin: &mut Admin, partition: &Partition) -> Result<Comparison,
             continue;
         };
         let server = admin.server(host)?;
-        let copy = admin.read(&Target::At(server.address(Route::Control, *port)), partition, end).await?;
+        let copy = admin.read(&Target::At(server.address(Route::Control, *port)), partition, isolation, end).await?;
         match original.iter().zip(&copy).find(|(one, other)| one != other) {
             Some((one, other)) => {
                 let sentence = format!(

@@ -1,6 +1,6 @@
 //! Batches of records, in the format with the magic byte 2.
 
-use std::{borrow::Cow, collections::BTreeMap, io::Read};
+use std::{borrow::Cow, collections::BTreeSet, io::Read};
 use whitewater_protocols::kafka::wire::{Reader, Writer};
 
 const MAGIC: u8 = 2;
@@ -140,20 +140,33 @@ fn unpack_snappy(bytes: &[u8]) -> Option<Vec<u8>> {
     Some(unpacked)
 }
 
-/// Returns the records outside of transactions, and those whose transactions have a marker of commit, by their offsets.
-pub fn committed(batches: Vec<Batch>) -> Vec<Record> {
-    let (mut committed, mut open) = (Vec::new(), BTreeMap::<i64, Vec<Record>>::new());
+/// An entry of the list in a response to a fetch of committed records.
+#[derive(Clone, Copy)]
+pub struct Aborted {
+    pub producer: i64,
+    pub first_offset: i64,
+}
+
+/// Removes the records that a consumer has to skip in one response. Only the list says which those are: a marker of commit
+/// proves nothing about them, and only one of abort ends them.
+pub fn skip_aborted(batches: &mut [Batch], mut list: Vec<Aborted>) {
+    let mut skipped = BTreeSet::new();
     for batch in batches {
-        match batch.content {
-            Content::Plain(records) => committed.extend(records),
-            Content::OfTransaction { producer, records } => open.entry(producer).or_default().extend(records),
-            Content::Marker { producer, commits } => {
-                committed.extend(open.remove(&producer).filter(|_| commits).unwrap_or_default());
-            }
+        skipped.extend(list.extract_if(.., |it| it.first_offset < batch.end).map(|it| it.producer));
+        match &mut batch.content {
+            Content::Marker { producer, commits: false } => _ = skipped.remove(producer),
+            Content::OfTransaction { producer, records } if skipped.contains(producer) => records.clear(),
+            _ => {}
         }
     }
-    committed.sort_by_key(|record| record.offset);
-    committed
+}
+
+pub fn records(batches: Vec<Batch>) -> Vec<Record> {
+    let of_batch = |batch: Batch| match batch.content {
+        Content::Plain(records) | Content::OfTransaction { records, .. } => records,
+        Content::Marker { .. } => Vec::new(),
+    };
+    batches.into_iter().flat_map(of_batch).collect()
 }
 
 #[cfg(test)]
@@ -161,17 +174,37 @@ mod tests {
     use super::*;
     use proptest::{collection::vec, prelude::*};
 
-    fn records(offsets: &[i64]) -> Vec<Record> {
-        offsets.iter().map(|offset| Record { offset: *offset, value: offset.to_string() }).collect()
+    fn at(offset: i64) -> Vec<Record> {
+        vec![Record { offset, value: offset.to_string() }]
+    }
+
+    fn of(producer: i64, offset: i64) -> Content {
+        Content::OfTransaction { producer, records: at(offset) }
+    }
+
+    fn marker(producer: i64, commits: bool) -> Content {
+        Content::Marker { producer, commits }
+    }
+
+    /// `aborted` has the producer and the first offset of each entry.
+    fn offsets_read(log: &[Content], aborted: &[(i64, i64)]) -> Vec<i64> {
+        let mut batches = Vec::from_iter((1..).zip(log.to_vec()).map(|(end, content)| Batch { end, content }));
+        let list = aborted.iter().map(|&(producer, first_offset)| Aborted { producer, first_offset });
+        skip_aborted(&mut batches, list.collect());
+        records(batches).into_iter().map(|record| record.offset).collect()
     }
 
     #[test]
-    fn only_a_marker_of_its_own_producer_commits_a_record() {
-        let of = |producer, offset| Content::OfTransaction { producer, records: records(&[offset]) };
-        let marker = |producer, commits| Content::Marker { producer, commits };
-        let log = [of(1, 0), of(2, 1), Content::Plain(records(&[2])), marker(1, false), of(1, 4), marker(2, true)];
-        let batches = Vec::from_iter((1..).zip(log).map(|(end, content)| Batch { end, content }));
-        assert_eq!(committed(batches), records(&[1, 2]));
+    fn an_abort_concerns_only_its_producer_and_the_records_up_to_its_marker() {
+        let first = [of(1, 0), of(2, 1), Content::Plain(at(2)), marker(1, false), of(1, 4), marker(1, true)];
+        let log = [&first[..], &[marker(2, true), of(2, 7), marker(2, false)]].concat();
+        assert_eq!(offsets_read(&log, &[(2, 7), (1, 0)]), [1, 2, 4]);
+    }
+
+    #[test]
+    fn the_auditor_gets_what_a_consumer_gets_if_the_list_and_the_markers_disagree() {
+        assert_eq!(offsets_read(&[of(1, 0), marker(1, false)], &[]), [0]);
+        assert_eq!(offsets_read(&[of(1, 0), of(1, 1), marker(1, true)], &[(1, 0)]), [0; 0]);
     }
 
     proptest! {

@@ -2,7 +2,7 @@
 
 use super::{
     Code, Partition,
-    batch::{self, Batch, Producer},
+    batch::{self, Aborted, Batch, Producer},
 };
 use std::collections::BTreeMap;
 use whitewater_protocols::kafka::wire::{Reader, Writer};
@@ -186,10 +186,17 @@ impl Message for Produce<'_> {
     }
 }
 
-/// Reads committed and other records, without waiting for new ones. A follower answers from its own copy.
+/// Reads records, without waiting for new ones. A follower answers from its own copy.
 pub struct Fetch<'a> {
     pub partition: &'a Partition,
     pub offset: i64,
+    pub isolation: Isolation,
+}
+
+#[derive(Clone, Copy)]
+pub enum Isolation {
+    Uncommitted = 0,
+    Committed = 1,
 }
 
 pub struct Fetched {
@@ -206,9 +213,9 @@ impl Message for Fetch<'_> {
     type Response = Fetched;
 
     fn write(&self, body: &mut Writer) {
-        let (consumer, no_wait, uncommitted, unknown) = (-1, 0, 0, -1);
+        let (consumer, no_wait, unknown) = (-1, 0, -1);
         body.int(consumer).int(no_wait).int(1).int(FETCH_BYTES);
-        let _no_session = body.raw(&[uncommitted]).int(0).int(-1);
+        let _no_session = body.raw(&[self.isolation as u8]).int(0).int(-1);
         name_partition(body, self.partition).int(unknown).long(self.offset).long(unknown.into()).int(FETCH_BYTES);
         let _no_forgotten_topics_or_rack = body.count(0).string(b"");
     }
@@ -218,9 +225,11 @@ impl Message for Fetch<'_> {
             let _session = body.int()?;
             unless_error(in_partition(body)?, |body| {
                 let (high_watermark, stable_end, _start) = (body.long()?, body.long()?, body.long()?);
-                let (_aborted, _preferred_replica) = (list(body, |it| it.take(16).map(drop))?, body.int()?);
-                let size = body.count()?;
-                Some(Ok(Fetched { high_watermark, stable_end, batches: batch::decode(body.take(size)?)? }))
+                let aborted = list(body, |it| Some(Aborted { producer: it.long()?, first_offset: it.long()? }))?;
+                let (_preferred_replica, size) = (body.int()?, body.count()?);
+                let mut batches = batch::decode(body.take(size)?)?;
+                batch::skip_aborted(&mut batches, aborted);
+                Some(Ok(Fetched { high_watermark, stable_end, batches }))
             })
         })
     }

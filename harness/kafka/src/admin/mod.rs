@@ -8,7 +8,7 @@ pub use error::{Code, Error};
 
 use crate::servers::{Route, Server, Servers};
 use batch::{Batch, Producer};
-use message::{CreateTopic, Fetch, FindCoordinator, Layout, Message, Metadata, Produce};
+use message::{CreateTopic, Fetch, FindCoordinator, Isolation, Layout, Message, Metadata, Produce};
 use std::{
     collections::BTreeMap,
     io,
@@ -161,16 +161,23 @@ impl Admin {
         self.ask(&Target::Any, &CreateTopic { name, partitions, replicas }).await?;
         for index in 0..partitions {
             let partition = &Partition::new(name, index);
-            self.ask(&Target::Leader(partition.clone()), &Fetch { partition, offset: 0 }).await?;
+            let request = Fetch { partition, offset: 0, isolation: Isolation::Uncommitted };
+            self.ask(&Target::Leader(partition.clone()), &request).await?;
         }
         Ok(())
     }
 
     /// Returns the batches of a partition, up to the one with the offset before `end`, or to the last one.
-    pub async fn read(&mut self, target: &Target, partition: &Partition, end: i64) -> Result<Vec<Batch>, Error> {
+    pub async fn read(
+        &mut self,
+        target: &Target,
+        partition: &Partition,
+        isolation: Isolation,
+        end: i64,
+    ) -> Result<Vec<Batch>, Error> {
         let (mut batches, mut offset) = (Vec::new(), 0);
         while offset < end {
-            let fetched = self.ask(target, &Fetch { partition, offset }).await?;
+            let fetched = self.ask(target, &Fetch { partition, offset, isolation }).await?;
             let before = offset;
             for batch in fetched.batches {
                 if (offset + 1..).contains(&batch.end) && offset < end {

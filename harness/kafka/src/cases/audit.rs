@@ -8,7 +8,7 @@ use super::{
 use crate::{
     admin::{
         ALL_REPLICAS, Admin, Partition, Target, batch,
-        message::{Fetch, InitProducerId, Produce},
+        message::{Fetch, InitProducerId, Isolation, Produce},
     },
     load::pairs,
 };
@@ -32,11 +32,11 @@ impl Scene {
         let (operation, mut logs) = (self.begin(process, "audit", Vec::new()), Map::new());
         for (topic, index, end) in ends {
             let partition = self.partition(topic, index);
-            let batches = admin.read(&Target::Leader(partition.clone()), &partition, end).await?;
+            let batches = admin.read(&Target::Leader(partition.clone()), &partition, Isolation::Committed, end).await?;
             if batches.last().is_none_or(|last| last.end < end) {
                 return Err(Stop::Spoiled("the auditor has not reached its own last record".to_owned()));
             }
-            let mut records = batch::committed(batches);
+            let mut records = batch::records(batches);
             records.retain(|record| record.value != LAST_VALUE);
             logs.insert(key(topic, index), pairs(&records));
         }
@@ -44,14 +44,14 @@ impl Scene {
         Ok(())
     }
 
-    /// Returns an offset below which a partition has all its records and markers.
+    /// Appends the last record, waits until no transaction is open before it, and returns the offset after it.
     async fn end_partition(&self, admin: &mut Admin, partition: &Partition) -> Result<i64, Stop> {
         let (leader, since) = (&Target::Leader(partition.clone()), self.now());
         let offset = admin.ask(leader, &Produce::plain(partition, &[LAST_VALUE.to_owned()], ALL_REPLICAS)).await?;
         loop {
-            let fetched = admin.ask(leader, &Fetch { partition, offset }).await?;
+            let fetched = admin.ask(leader, &Fetch { partition, offset, isolation: Isolation::Uncommitted }).await?;
             if fetched.stable_end > offset {
-                return Ok(fetched.high_watermark);
+                return Ok(offset + 1);
             }
             self.wait_for(Goal::EndOfTransactions, since).await?;
         }
