@@ -34,7 +34,9 @@ const GO_BUILD: Option<Preparation> = Some(Preparation::Command("go -C ./adapter
 // A jar in the folder `client` takes the place of the broker's own client.
 const JAVA: Client = Client {
     command: r#""sh", "-c", 'exec "$0" $2 -cp "client/*:$1/*:$1/libs/*" Adapter.java', "java", "kafka",
-  "-Xmx1g -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Dorg.slf4j.simpleLogger.defaultLogLevel=error""#,
+  # The standard output is for the answers, so the warnings of the JVM must not go there.
+  """-Xlog:disable -Xlog:all=warning:stderr -XX:-UsePerfData \
+  -Xmx1g -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Dorg.slf4j.simpleLogger.defaultLogLevel=error""""#,
     files: &[adapter("Adapter.java", text!("kafka/Adapter.java"))],
     build: None,
 };
