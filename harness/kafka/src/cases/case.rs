@@ -249,20 +249,25 @@ impl Case {
         let fault = self.fault.iter().map(|fault| format!("{} at {}", fault.harm.kind(), fault.place.api()));
         [name_of(self.scenario)].into_iter().chain(fault).chain(self.habits.iter().map(name_of)).collect()
     }
+
+    /// Returns its scenario and its habits.
+    pub fn application(&self) -> String {
+        let mut words = name_of(self.scenario);
+        if self.scenario == Scenario::Read {
+            words += &format!(" of log {}", self.log);
+        }
+        if !self.habits.is_empty() {
+            words += &format!(" with {}", Vec::from_iter(self.habits.iter().map(name_of)).join(" and "));
+        }
+        words
+    }
 }
 
 impl fmt::Display for Case {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&name_of(self.scenario))?;
-        if self.scenario == Scenario::Read {
-            write!(f, " of log {}", self.log)?;
-        }
-        if !self.habits.is_empty() {
-            write!(f, " with {}", Vec::from_iter(self.habits.iter().map(name_of)).join(" and "))?;
-        }
         match &self.fault {
-            Some(fault) => write!(f, ", {} at {}", fault.harm.kind(), fault.place.request),
-            None => f.write_str(", no fault"),
+            Some(fault) => write!(f, "{}, {} at {}", self.application(), fault.harm.kind(), fault.place.request),
+            None => write!(f, "{}, no fault", self.application()),
         }
     }
 }

@@ -5,7 +5,7 @@ use super::{
     case::Case,
     scene::Report,
 };
-use std::{collections::BTreeSet, fs, io, time::Instant};
+use std::{cmp::Reverse, collections::BTreeSet, fs, io, time::Instant};
 use whitewater_engine::system::{Damage, Excuse};
 use whitewater_model::{
     mask::masked,
@@ -97,9 +97,21 @@ impl Group {
         self.members.iter().any(|known| known.is_like(failed) || failed.may_follow(known))
     }
 
-    /// Returns so many cases, from the smallest to the largest. A busy machine may have caused some.
+    /// Returns so many cases, from the smallest to the largest, because a busy machine may have caused some. One kind of fault
+    /// may show a bug always, and another one only by a race. So up to as many cases follow, one for each further kind, with
+    /// the most frequent kind first.
     pub fn sample(&self, count: usize) -> Vec<Case> {
-        (0..count).map(|position| self.anchors[position * self.anchors.len() / count].case.clone()).collect()
+        let cases = Vec::from_iter(self.anchors.iter().map(|anchor| &anchor.case));
+        let harm = |case: &Case| case.fault.as_ref().map(|fault| fault.harm.kind());
+        let mut sample = Vec::from_iter((0..count).map(|position| cases[position * cases.len() / count].clone()));
+        let mut by_frequency = cases.clone();
+        by_frequency.sort_by_cached_key(|case| Reverse(cases.iter().filter(|it| harm(it) == harm(case)).count()));
+        for case in by_frequency {
+            if sample.len() < 2 * count && sample.iter().all(|known| harm(known) != harm(case)) {
+                sample.push(case.clone());
+            }
+        }
+        sample
     }
 }
 
@@ -153,15 +165,19 @@ impl Finding {
     }
 
     /// `others` are the failed cases of its group, which may include its own. `start` is that of the workload.
-    pub fn damage(&self, library: &str, node: &str, start: Instant, others: &[Failed]) -> Damage {
+    pub fn damage(&self, library: &str, has_nemesis: bool, node: &str, start: Instant, others: &[Failed]) -> Damage {
         let Failed { case, alarm } = &self.failed;
+        let name = |case: &Case| match case.fault {
+            None if has_nemesis => case.application(),
+            _ => case.to_string(),
+        };
         let mut explanation = vec![format!("In the scenario, {}.", case.scenario.words())];
         explanation.extend(case.fault.iter().map(|it| format!("The fault hits {}: {}.", it.place, it.harm)));
         explanation.extend(self.excerpt.iter().chain(&alarm.proof).cloned());
         if alarm.symptom.depends_on_time() {
             explanation.push("This is a repeat, in a new process and on idle CPUs.".to_owned());
         }
-        explanation.extend(list_others(case, others));
+        explanation.extend(list_others(case, others, name));
         explanation.push(match &self.files {
             Ok([trace, history]) => format!("The run's folder has all calls in {trace}, and the history in {history}."),
             Err(error) => format!("The files of the case could not be saved: {error}."),
@@ -171,21 +187,22 @@ impl Finding {
             excuse: Excuse::LostCommits,
             node: node.to_owned(),
             time: self.found.saturating_duration_since(start).as_nanos() as u64,
-            summary: format!("{library}, {case}: {alarm}"),
+            summary: format!("{library}, {}: {alarm}", name(case)),
             explanation,
-            constructs: Some(case.constructs()),
+            // A case that has met the faults of the nemesis may not fail by itself.
+            constructs: (!has_nemesis).then(|| case.constructs()),
         }
     }
 }
 
-fn list_others(case: &Case, others: &[Failed]) -> Option<String> {
+fn list_others(case: &Case, others: &[Failed], name: impl Fn(&Case) -> String) -> Option<String> {
     let mut others = Vec::from_iter(others.iter().filter(|other| other.case != *case));
     // The list is cut, so the first case of each property comes first.
     let mut properties = BTreeSet::new();
     others.sort_by_cached_key(|other| !properties.insert(other.alarm.symptom.property()));
     let mut names = Vec::new();
     for other in &others {
-        let name = format!("{} ({})", other.case, other.alarm.symptom.property());
+        let name = format!("{} ({})", name(&other.case), other.alarm.symptom.property());
         if !names.contains(&name) {
             names.push(name);
         }
@@ -236,6 +253,15 @@ mod tests {
             failed("Metadata", Harm::ResetAfter, Symptom::Hang("commit"), "g"),
         ];
         assert_eq!(grouped(&failures), ["a b", "c", "d e", "f g", "timed out after 3 s timed out after 4 s"]);
+    }
+
+    #[test]
+    fn a_group_is_repeated_with_each_of_its_frequent_faults() {
+        let harms = [Harm::ResetAfter, Harm::SlowReply, Harm::Pause, Harm::Pause];
+        let groups = gather(harms.map(|harm| failed("Produce", harm, Symptom::Stall(Goal::Send), "")).into());
+        let sample = |count| Vec::from_iter(groups[0].sample(count).into_iter().map(|it| it.fault.unwrap().harm));
+        assert_eq!(sample(1), [Harm::ResetAfter, Harm::Pause]);
+        assert_eq!(sample(2), [Harm::ResetAfter, Harm::Pause, Harm::SlowReply]);
     }
 
     #[test]

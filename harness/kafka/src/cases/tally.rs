@@ -118,9 +118,7 @@ impl Tally {
         });
         let repeats = self.repeats.iter().filter_map(|(group, it)| Some((it.as_ref()?, &self.suspects[*group])));
         for (finding, group) in violations.chain(repeats) {
-            let mut damage = finding.damage(&self.library, node, start, &group.members);
-            // A case that has met the faults of the nemesis may not fail by itself.
-            damage.constructs.take_if(|_| self.has_faults);
+            let damage = finding.damage(&self.library, self.has_faults, node, start, &group.members);
             if !audit.damage.iter().any(|it| (it.property, &it.constructs) == (damage.property, &damage.constructs)) {
                 audit.damage.push(damage);
             }
