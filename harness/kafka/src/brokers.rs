@@ -3,7 +3,7 @@
 use crate::{
     AdapterCommand, Server,
     admin::{ALL_REPLICAS, Admin, Partition, Target, message::OffsetFetch},
-    cases::{Case, Explorer, FINISH_TIME, Mode, Tally},
+    cases::{Case, Explorer, FINISH_TIME, GRACE_UNDER_FAULTS, Mode, Tally},
     load::{self, GROUP, LoadClient, TOPIC},
     operator::{self, Aim},
     replicas::{self, Comparison},
@@ -53,7 +53,7 @@ impl Settings {
         let mut features = Vec::new();
         if self.adapter.is_some() {
             features.push(Feature { time_after_load: Some(FINISH_TIME), ..feature(SMALL_CASES, SMALL_CASES, 0..=0) });
-            features.push(feature(LIBRARY, LIBRARY, 1..=1));
+            features.push(Feature { time_after_load: Some(GRACE_UNDER_FAULTS), ..feature(LIBRARY, LIBRARY, 1..=1) });
         }
         features.extend(Aim::ALL.iter().filter(|_| nodes > 1).map(|aim| feature(aim.feature(), "aim", 1..=1)));
         features

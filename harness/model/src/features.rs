@@ -15,7 +15,7 @@ pub struct Feature {
     pub name: &'static str,
     pub group: Group,
     pub not_with: &'static [String],
-    /// Set if its run needs all CPUs: the time for which that run may go on after its load.
+    /// The time for which its run may go on after the load. If it is alone, too, that run needs all CPUs.
     pub time_after_load: Option<Duration>,
 }
 

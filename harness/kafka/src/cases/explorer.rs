@@ -51,9 +51,11 @@ const DELAY_MAX: Duration = Duration::from_millis(25);
 const DELAY_ALONE_MAX: Duration = times::REQUEST.checked_div(3).expect("it is not 0");
 /// The time that the running cases get after the load. Most need less.
 const GRACE: Duration = Duration::from_secs(12);
+/// The same for the few cases beside a nemesis. They may have to give up a stall before their audit.
+pub const GRACE_UNDER_FAULTS: Duration = PATIENCE.saturating_mul(2);
 /// The number of groups that are repeated at a time. Each group needs a process of the adapter.
 const REPEATS_MAX: usize = 16;
-/// The number of runs with which a failure is repeated, or a stored case is tried.
+/// The number of runs with which a stored case is tried. A group has as many, and up to as many again for its other faults.
 const COPIES: usize = 3;
 /// The longest time that [`Explorer::finish`] takes on a healthy cluster, if a failure has to be repeated.
 pub const FINISH_TIME: Duration = Duration::from_secs(70);
@@ -223,7 +225,7 @@ impl Explorer {
 
     /// Ends the running cases, and then runs those alone that have failed by time, and the stored ones.
     pub async fn finish(&mut self, stored: &[Case]) {
-        let deadline = Instant::now() + if self.plan.is_some() { GRACE } else { 2 * PATIENCE };
+        let deadline = Instant::now() + if self.plan.is_some() { GRACE } else { GRACE_UNDER_FAULTS };
         while let Ok(Some(ended)) = timeout_at(deadline, self.tasks.join_next_with_id()).await {
             self.observe(ended.expect("a case does not panic"));
         }

@@ -33,5 +33,5 @@ mod trace;
 mod traffic;
 
 pub(crate) use case::Case;
-pub(crate) use explorer::{Explorer, FINISH_TIME, Mode};
+pub(crate) use explorer::{Explorer, FINISH_TIME, GRACE_UNDER_FAULTS, Mode};
 pub(crate) use tally::Tally;

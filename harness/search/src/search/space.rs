@@ -14,6 +14,7 @@ use crate::{
     test::{CommandKind, Equipment, NetworkKind, RunSpec, Test},
 };
 use std::{fs::OpenOptions, path::PathBuf, rc::Rc, sync::Arc, time::Duration};
+use whitewater_model::features::Feature;
 
 /// A simulation lasts for so many failovers, and a real trial so many times as long as the start and the end of its cluster.
 const LENGTH_FACTOR: u32 = 8;
@@ -113,10 +114,8 @@ impl Space {
         !self.profile.features.is_empty()
     }
 
-    /// Returns the time for which a trial goes on after its load, if it needs the machine for itself.
-    pub(super) fn time_after_load(&self, test: &RunSpec) -> Option<Duration> {
-        let mut features = self.profile.features.iter().filter(|it| test.features.iter().any(|name| name == it.name));
-        features.find_map(|feature| feature.time_after_load)
+    pub(super) fn features_of(&self, test: &RunSpec) -> impl Iterator<Item = &Feature> {
+        self.profile.features.iter().filter(|it| test.features.iter().any(|name| name == it.name))
     }
 
     pub(super) fn chosen_length(&self) -> Option<Duration> {

@@ -76,7 +76,7 @@ impl Search<'_> {
             return self.checkpoint.costs.of(test, faults).wall;
         }
         let overhead = self.state.profile.as_ref().map(|it| it.overhead.0).unwrap_or_default();
-        let after_load = self.variants.time_after_load(test).unwrap_or_default();
+        let after_load = self.variants.time_after_load(test);
         Duration::from_millis(test.time_limit_ms) + overhead + after_load + self.vain_recovery(test)
     }
 
@@ -196,7 +196,7 @@ impl Search<'_> {
             task,
             is_simulated: trial.test.deterministic,
             has_faults: !trial.faults.is_empty(),
-            needs_machine: self.variants.time_after_load(&trial.test).is_some(),
+            needs_machine: self.variants.needs_machine(&trial.test),
             start: Instant::now(),
             expected: self.cost(&trial),
             cpu: None,

@@ -15,9 +15,16 @@ pub struct Variants {
 }
 
 impl Variants {
-    /// See [`Space::time_after_load`].
-    pub(super) fn time_after_load(&self, test: &RunSpec) -> Option<Duration> {
-        self.spaces.iter().find_map(|space| space.time_after_load(test))
+    /// Returns the time for which a trial may go on after its load.
+    pub(super) fn time_after_load(&self, test: &RunSpec) -> Duration {
+        let features = self.spaces.iter().flat_map(|space| space.features_of(test));
+        features.filter_map(|feature| feature.time_after_load).max().unwrap_or_default()
+    }
+
+    /// Returns whether a trial runs small cases, which keep all CPUs busy, and then need them idle.
+    pub(super) fn needs_machine(&self, test: &RunSpec) -> bool {
+        let mut features = self.spaces.iter().flat_map(|space| space.features_of(test));
+        features.any(|feature| feature.is_alone() && feature.time_after_load.is_some())
     }
 
     /// Returns the variant whose fail-over is measured.

@@ -21,15 +21,18 @@ pub(super) struct SmallCases {
 impl Source for SmallCases {
     fn propose(&mut self, draw: &mut Draw<'_>, _: &mut Corpus) -> Result<Option<Trial>, String> {
         let space = draw.space;
-        let feature = space.profile.features.iter().find_map(|feature| Some((feature.name, feature.time_after_load?)));
+        let mut alone = space.profile.features.iter().filter(|feature| feature.is_alone());
+        let feature = alone.find_map(|feature| Some((feature.name, feature.time_after_load?)));
         let Some((name, after_load)) = feature.filter(|_| space.is_free("features") && !space.usual.deterministic)
         else {
             return Ok(None);
         };
         // The faults of the nemesis need their share of the time.
-        let share = if space.kinds.is_empty() && !space.has_others { draw.left } else { draw.left / 2 };
+        let has_all_time = space.kinds.is_empty() && !space.has_others;
+        let share = if has_all_time { draw.left } else { draw.left / 2 };
         let length = share.saturating_sub(after_load + draw.profile.overhead.0 + Duration::from_secs(1));
-        if self.has_begun && length < LENGTH_MIN {
+        // A further trial that is shorter than the first one mostly repeats its cases.
+        if self.has_begun && length < if has_all_time { LENGTH_MIN } else { LENGTH_MAX } {
             return Ok(None);
         }
         let mut trial = space.trial(Settings {

@@ -58,3 +58,20 @@ fn small_cases_come_first_have_the_machine_and_leave_half_of_the_time_to_faults(
         assert!((HOUR / 5..HOUR / 4).contains(&Duration::from_millis(trial.test.time_limit_ms)));
     });
 }
+
+#[test]
+fn a_trial_begins_only_if_the_work_of_its_features_after_the_load_fits_into_the_budget() {
+    let trials_at_a_time = |time_after_load| {
+        let (mut variants, _) = variants(&["kill"]);
+        let feature = Feature::new("library", Group { name: "library", per_run: 1..=1 });
+        variants.spaces[0].profile.features.push(Feature { time_after_load: Some(time_after_load), ..feature });
+        let mut count = 0;
+        with_search(&variants, Measurements { jobs: 4, ..measurements() }, |search| {
+            let trials = iter::from_fn(|| search.propose().unwrap());
+            count = trials.filter(|trial| trial.test.features == ["library"]).count();
+        });
+        count
+    };
+    assert!(trials_at_a_time(HOUR / 60) > 1);
+    assert_eq!(trials_at_a_time(HOUR), 0);
+}
