@@ -103,6 +103,11 @@ fn each_mistake_of_a_library_has_its_own_violation() {
 fn the_java_client_passes_its_first_cases() {
     let (project, out) = (folder(), folder());
     let system = example("java", project.path());
+    // Most machines have no large pages, so the JVM prints a warning, which must not count as an answer.
+    let file = project.path().join("kafka.toml");
+    let text = fs::read_to_string(&file).expect("a file");
+    assert!(text.contains("-Xmx1g"));
+    fs::write(&file, text.replace("-Xmx1g", "-Xmx1g -XX:+UseLargePages")).expect("a file");
     let output = run_once(&format!("test {system} --features small-cases --time-limit 10s"), out.path());
     let results = results(&latest(out.path()));
     assert_eq!(violations(&results), [], "{}", stdout(&output));

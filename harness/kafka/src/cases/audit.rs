@@ -15,8 +15,15 @@ use crate::{
 use serde_json::{Map, json};
 
 /// The value of the record that the auditor appends to each partition. A new leader may show too short a log at first, so the
-/// auditor reads up to this record.
+/// auditor has to reach this record.
 const LAST_VALUE: &str = "end";
+
+struct End {
+    /// The offset of the auditor's record.
+    last_record: i64,
+    /// A late copy of a record may lie between both offsets.
+    stable_end: i64,
+}
 
 impl Scene {
     /// Ends all transactions, and reads the committed records of each partition.
@@ -30,10 +37,11 @@ impl Scene {
         }
         let process = self.history().new_process();
         let (operation, mut logs) = (self.begin(process, "audit", Vec::new()), Map::new());
-        for (topic, index, end) in ends {
+        for (topic, index, End { last_record, stable_end }) in ends {
             let partition = self.partition(topic, index);
-            let batches = admin.read(&Target::Leader(partition.clone()), &partition, Isolation::Committed, end).await?;
-            if batches.last().is_none_or(|last| last.end < end) {
+            let leader = Target::Leader(partition.clone());
+            let batches = admin.read(&leader, &partition, Isolation::Committed, stable_end).await?;
+            if batches.last().is_none_or(|last| last.end <= last_record) {
                 return Err(Stop::Spoiled("the auditor has not reached its own last record".to_owned()));
             }
             let mut records = batch::records(batches);
@@ -44,14 +52,14 @@ impl Scene {
         Ok(())
     }
 
-    /// Appends the last record, waits until no transaction is open before it, and returns the offset after it.
-    async fn end_partition(&self, admin: &mut Admin, partition: &Partition) -> Result<i64, Stop> {
+    /// Appends the last record, and waits until no transaction is open before it.
+    async fn end_partition(&self, admin: &mut Admin, partition: &Partition) -> Result<End, Stop> {
         let (leader, since) = (&Target::Leader(partition.clone()), self.now());
         let offset = admin.ask(leader, &Produce::plain(partition, &[LAST_VALUE.to_owned()], ALL_REPLICAS)).await?;
         loop {
             let fetched = admin.ask(leader, &Fetch { partition, offset, isolation: Isolation::Uncommitted }).await?;
             if fetched.stable_end > offset {
-                return Ok(offset + 1);
+                return Ok(End { last_record: offset, stable_end: fetched.stable_end });
             }
             self.wait_for(Goal::EndOfTransactions, since).await?;
         }

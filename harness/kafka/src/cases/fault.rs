@@ -163,6 +163,13 @@ impl Harm {
         name_of(&json!(self)["kind"])
     }
 
+    pub fn code(&self) -> Option<&str> {
+        match self {
+            Harm::CodeBefore { code } | Harm::CodeAfter { code, .. } => Some(code),
+            _ => None,
+        }
+    }
+
     /// Returns the time after its first hit for which it disturbs its client.
     pub fn length(&self) -> Duration {
         match self {

@@ -202,7 +202,9 @@ fn list_others(case: &Case, others: &[Failed], name: impl Fn(&Case) -> String) -
     others.sort_by_cached_key(|other| !properties.insert(other.alarm.symptom.property()));
     let mut names = Vec::new();
     for other in &others {
-        let name = format!("{} ({})", name(&other.case), other.alarm.symptom.property());
+        let code = other.case.fault.as_ref().and_then(|fault| fault.harm.code());
+        let code = code.map(|code| format!(" with {code}")).unwrap_or_default();
+        let name = format!("{}{code} ({})", name(&other.case), other.alarm.symptom.property());
         if !names.contains(&name) {
             names.push(name);
         }
@@ -253,6 +255,31 @@ mod tests {
             failed("Metadata", Harm::ResetAfter, Symptom::Hang("commit"), "g"),
         ];
         assert_eq!(grouped(&failures), ["a b", "c", "d e", "f g", "timed out after 3 s timed out after 4 s"]);
+    }
+
+    #[test]
+    fn similar_failures_are_named_with_their_error_codes() {
+        let refused = |code: &str| {
+            failed("Produce", Harm::CodeBefore { code: code.to_owned() }, Symptom::Violation("Lost Message"), "")
+        };
+        let failures = [refused("MESSAGE_TOO_LARGE"), refused("NOT_ENOUGH_REPLICAS")];
+        let list = list_others(&failures[0].case, &failures, Case::to_string).unwrap();
+        assert!(
+            list.ends_with(": transact, code-before at Produce with NOT_ENOUGH_REPLICAS (Lost Message)."),
+            "{list}"
+        );
+    }
+
+    #[test]
+    fn a_finding_under_a_nemesis_does_not_say_that_it_needs_no_fault() {
+        let alarm = Alarm::new(Symptom::Violation("Lost Message"), "");
+        let failed = Failed { case: Case::control(Scenario::Produce, &[]), alarm };
+        let finding = Finding { failed, excerpt: Vec::new(), files: Ok(Default::default()), found: Instant::now() };
+        for has_nemesis in [false, true] {
+            let damage = finding.damage("library", has_nemesis, "n1", finding.found, &[]);
+            assert_eq!(damage.summary.contains("no fault"), !has_nemesis);
+            assert_eq!(damage.constructs.is_some(), !has_nemesis);
+        }
     }
 
     #[test]

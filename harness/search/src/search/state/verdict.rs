@@ -111,12 +111,11 @@ impl State {
         let idle = self.judged_by.iter().filter(|(_, trials)| **trials == 0);
         gaps.extend(idle.map(|(name, _)| format!("the checker {name} judged no trial")));
         gaps.extend(assertions::gap(situations).filter(|_| !self.requires_assertions));
-        gaps.extend(
-            self.gaps
-                .sentences()
-                .iter()
-                .map(|(gap, trials)| format!("in {}, {gap}", plural(*trials, "trial", "trials"))),
-        );
+        for (gap, trials) in self.gaps.sentences() {
+            // A number in the sentence is not the sum over the trials.
+            let each = if trials > 1 && gap.contains(char::is_numeric) { "each of " } else { "" };
+            gaps.push(format!("in {each}{}, {gap}", plural(trials, "trial", "trials")));
+        }
         // The reason may be a violation that only a simulation has shown.
         gaps.extend(
             self.real_because.iter().map(|reason| format!("the search turned to real trials, because {reason}")),

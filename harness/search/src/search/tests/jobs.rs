@@ -56,6 +56,10 @@ fn small_cases_come_first_have_the_machine_and_leave_half_of_the_time_to_faults(
         let [trial] = &trials[..] else { panic!("{} trials run at a time", trials.len()) };
         assert_eq!(trial.test.features, ["cases"]);
         assert!((HOUR / 5..HOUR / 4).contains(&Duration::from_millis(trial.test.time_limit_ms)));
+        // A second trial of this length would mostly repeat the cases of the first.
+        search.sources = vec!["small-cases".to_owned()];
+        search.running.clear();
+        assert!(search.propose().unwrap().is_none_or(|trial| trial.test.features != ["cases"]));
     });
 }
 
