@@ -70,7 +70,7 @@ impl Progress {
         shares.retain(|share| share.all > 0);
         let mut left_out = Vec::from_iter(ruled_out.map(|reason| format!("no crash points: {reason}")));
         if coverage.messages.rows().len() == 0 {
-            left_out.push("no fault was aimed at a particular message".to_owned());
+            left_out.push("no nemesis that aims at a particular message".to_owned());
         }
         Progress { shares, left_out, spent_s: state.spent_s, trials: state.trials }
     }

@@ -41,7 +41,11 @@ fn text_of(state: &State, folder: &Path, is_verbose: bool) -> String {
         text += &format!("\n{}", beside("?    ", &undecided(phrase, &group)));
         text.extend(group.reproduce.map(|reproduce| format!("{reproduce}\n")));
     }
-    let faults = plural(state.coverage.faults.values().map(|tally| tally.worked).sum(), "fault", "faults");
+    let faults = match state.coverage.faults.values().map(|tally| tally.worked).sum() {
+        // Small cases bring their own faults.
+        0 => "no fault of a nemesis".to_owned(),
+        faults => plural(faults, "fault", "faults"),
+    };
     let spent = duration_of(Duration::from_secs(state.spent_s as u64));
     text += "\n";
     text += &row("tried", &format!("{} with {faults} in {spent}", plural(state.trials, "trial", "trials")));

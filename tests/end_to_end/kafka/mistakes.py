@@ -14,6 +14,7 @@ class Mistaken(Librdkafka):
         producer, consumer = request.get("producer", {}), request.get("consumer", {})
         self.compression = producer.get("compression")
         self.is_transactional = bool(producer.get("transactional_id"))
+        self.has_large_batches = producer.get("linger_ms", 0) > 0
         self.has_large_polls = consumer.get("records_max", 0) > 2
         self.assignor = consumer.get("assignor")
         self.is_reader = consumer.get("fetch_bytes", 1000) < 1000
@@ -37,6 +38,8 @@ class Mistaken(Librdkafka):
         answer = super().flush(request)
         if self.compression == "snappy" and self.name.endswith(".0"):
             raise ValueError("a connection was reset")
+        if self.has_large_batches:
+            answer["results"].pop()
         return answer
 
     def abort(self, request):
@@ -52,8 +55,10 @@ class Mistaken(Librdkafka):
         steps = super().poll(request)["steps"]
         if any(step[0] == "records" for step in steps):
             self.polls += 1
-            if self.is_reader and self.polls == 2:
+            if self.is_reader and not self.has_large_polls and self.polls == 2:
                 return {"steps": []}
+        if self.is_reader and self.has_large_polls:
+            steps = [step for step in steps if step[0] == "records"]
         if self.assignor == "cooperative":
             steps = [["lost", step[1]] if step[0] == "revoked" else step for step in steps]
         return {"steps": steps}

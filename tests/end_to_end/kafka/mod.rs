@@ -69,6 +69,7 @@ fn each_mistake_of_a_library_has_its_own_violation() {
         ("No Hang", "produce with zstd", case("produce", "'zstd'", None)),
         ("No Crash", "transact with zstd", case("transact", "'zstd'", None)),
         ("No Needless Error", "transact with lz4", case("transact", "'lz4'", None)),
+        ("No Silent Send", "produce with large-batches", case("produce", "'large-batches'", None)),
         ("Same Client Works", "produce with snappy", case("produce", "'snappy'", reset)),
         ("No Stall", "consume with short-polls", case("consume", "'short-polls'", None)),
         ("Repeated Message", "consume with large-polls", case("consume", "'large-polls'", None)),
@@ -79,7 +80,8 @@ fn each_mistake_of_a_library_has_its_own_violation() {
         case("transact", "", Some(("producer", "EndTxn commit", "kind = 'kill'"))),
         case("copy", "", Some(("first", "TxnOffsetCommit", "kind = 'code-before', code = 'ILLEGAL_GENERATION'"))),
     ];
-    let cases = Vec::from_iter(proved.iter().chain(&timed).map(|(.., case)| case.clone()).chain(correct));
+    let mut cases = Vec::from_iter(proved.iter().chain(&timed).map(|(.., case)| case.clone()).chain(correct));
+    cases.push(case("read", "'small-fetches', 'large-polls'", None));
     let output = run_once(&format!("test {system} {}", stored(&cases, project.path())), out.path());
     assert_exit(&output, 1);
     let results = results(&latest(out.path()));
@@ -91,6 +93,7 @@ fn each_mistake_of_a_library_has_its_own_violation() {
         assert!(has(expected) || is_slow, "{expected:?} is missing in {found:#?}");
     }
     assert!(has(&proved[0]), "{found:#?}");
+    assert!(results.to_string().contains("but gave records before `assigned`") || is_slow, "{results}");
     let is_mistaken = |summary: &str| proved.iter().chain(&timed).any(|(_, name, _)| summary.contains(name));
     assert!(found.iter().all(|(_, summary)| is_mistaken(summary)), "{found:#?}");
 

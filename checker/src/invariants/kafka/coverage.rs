@@ -15,7 +15,7 @@ pub fn check<'a>(log: &Log<'a>, findings: &mut Findings<'a>) {
     for (at, step) in &partition.steps {
         let process = history.operations[*at].process;
         match *step {
-            Step::Poll { ref records, is_subscribed: true } => {
+            Step::Poll { ref records, is_subscribed: true, .. } => {
                 readers.insert(process);
                 let last = records.last().map(|record| (*at, record));
                 furthest = furthest.into_iter().chain(last).max_by_key(|(_, record)| record.offset);

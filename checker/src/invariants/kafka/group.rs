@@ -45,7 +45,7 @@ impl Commit {
     }
 }
 
-/// A read of the committed offset, or the first record of a consumer that has begun there.
+/// A read of the committed offset, the first record of a consumer that has begun there, or the commit of a consumer.
 struct Sighting {
     /// The operations during which the offset was read.
     first: At,
@@ -71,7 +71,10 @@ pub fn check<'a>(log: &Log<'a>, findings: &mut Findings<'a>) {
     group.check_owners(log, findings);
     let (mut reached, mut done, mut since) = (i64::MIN, 0, 0);
     for sighting in &group.sightings {
-        group.check_floor(log, sighting, findings);
+        // A consumer may commit a lower offset than before.
+        if !matches!(log.partition.steps[sighting.step].1, Step::Commit { .. }) {
+            group.check_floor(log, sighting, findings);
+        }
         reached = group.reaches[done..sighting.step].iter().copied().fold(reached, i64::max);
         done = sighting.step;
         group.check_ceiling(log, sighting, (reached, since), findings);
@@ -150,17 +153,13 @@ impl Group {
                         let may_arrive_again = own_outcome.is_none() && !history.is_transaction(at);
                         group.add_commit(Commit { may_arrive_again, ..Commit::new(at, offset, outcome) });
                     }
+                    if outcome == Outcome::Ok && readers.contains(&process) {
+                        group.sightings.push(Sighting::within(at, position, offset));
+                    }
                 }
                 Step::Committed { offset } => {
                     reach = offset;
-                    group.sightings.push(Sighting {
-                        first: at,
-                        last: at,
-                        offset,
-                        generation: None,
-                        is_poll: false,
-                        step: position,
-                    });
+                    group.sightings.push(Sighting::within(at, position, offset));
                 }
             }
             group.reaches.push(reach);
@@ -206,10 +205,9 @@ impl Group {
             let generations = commit.handover.and_then(|tenure| tenure.generation).zip(sighting.generation);
             let is_handover =
                 generations.is_some_and(|(old, new)| old < new) && !history.is_before(sighting.first, commit.at);
-            let audit = history.audit_of(commit.at);
-            let is_audited =
-                audit.is_some_and(|audit| audit == sighting.first || history.is_before(audit, sighting.first));
-            is_handover || is_audited || history.is_before(commit.at, sighting.first)
+            is_handover
+                || history.was_shown_before(commit.at, sighting.first)
+                || history.is_before(commit.at, sighting.first)
         };
         let mut recent = begun.iter().rev().take_while(|commit| commit.highest > sighting.offset);
         let Some(higher) = recent.find(|it| it.is_acknowledged && it.offset > sighting.offset && is_earlier(it)) else {
@@ -273,18 +271,26 @@ impl Group {
 }
 
 impl Sighting {
+    fn within(at: At, step: usize, offset: i64) -> Sighting {
+        Sighting { first: at, last: at, offset, generation: None, is_poll: false, step }
+    }
+
     fn shown(&self, log: &Log<'_>) -> (String, Vec<Shown>) {
         let (name, offset) = (&log.partition.name, self.offset);
-        match log.partition.steps[self.step].1.records().first() {
-            Some(record) => {
-                let process = log.history.operations[self.last].process;
+        let (process, step) = (log.history.operations[self.last].process, &log.partition.steps[self.step].1);
+        match (step, step.records().first()) {
+            (Step::Commit { .. }, _) => {
+                let commit = (self.last, format!("commit offset {offset} of {name}"));
+                (format!("process {process} committed offset {offset}"), vec![commit])
+            }
+            (_, Some(record)) => {
                 let start = (self.first, format!("begin {name} at its committed offset"));
                 (
                     format!("process {process} began at offset {offset}"),
                     vec![start, log.partition.shown_read(self.last, record)],
                 )
             }
-            None => {
+            (_, None) => {
                 let offset = if offset < 0 { "none".to_owned() } else { offset.to_string() };
                 let read = (self.last, format!("read the committed offset of {name} → {offset}"));
                 (format!("the committed offset was {offset}"), vec![read])

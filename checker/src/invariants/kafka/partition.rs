@@ -13,7 +13,7 @@ pub struct History<'a> {
     pub operations: &'a [Operation],
     /// The outcome of each operation. A read may have decided one that its client did not learn.
     pub fates: Vec<Outcome>,
-    /// For each operation, one of its records that was read: the position of the partition, and of the send in it.
+    /// For each operation, the record of it that was read first: the position of the partition, and of the send in it.
     pub shown_sends: Vec<Option<(usize, usize)>>,
     pub partitions: Vec<Partition<'a>>,
     /// The processes that commit offsets in transactions.
@@ -75,11 +75,11 @@ pub enum Step<'a> {
     Poll {
         records: Vec<Polled<'a>>,
         is_subscribed: bool,
+        /// Whether the partitions of the consumer are known, and this one has never been among them.
+        is_foreign: bool,
     },
     /// The group has given it the partition.
-    Assigned {
-        generation: Option<i64>,
-    },
+    Assigned { generation: Option<i64> },
     /// It has committed all that it has polled, and has given the partition back.
     Revoked,
     /// It no longer has the partition, and promises nothing about its commits.
@@ -89,14 +89,9 @@ pub enum Step<'a> {
     /// Its position has changed at some time during this operation.
     Moved,
     /// The offset is that of the next record to read. Its own outcome is `Ok` if no request of it can arrive later.
-    Commit {
-        offset: i64,
-        own_outcome: Option<Outcome>,
-    },
+    Commit { offset: i64, own_outcome: Option<Outcome> },
     /// It has read the offset of the group, which is -1 if there is none.
-    Committed {
-        offset: i64,
-    },
+    Committed { offset: i64 },
 }
 
 impl History<'_> {
@@ -113,11 +108,21 @@ impl History<'_> {
         self.end(earlier) < self.operations[later].call
     }
 
-    /// Returns an audit that has a record of this operation.
-    pub fn audit_of(&self, at: At) -> Option<At> {
-        let (key, send) = self.shown_sends[at]?;
+    /// Returns the operation that has read a record as committed.
+    pub fn proof_of(&self, partition: &Partition<'_>, send: &Sent<'_>) -> Option<At> {
+        let audit = partition.audit.as_ref().map(|(audit, _)| *audit).filter(|_| send.is_audited);
+        let reader = send.reader.filter(|_| !self.promise.reads_uncommitted);
+        audit.into_iter().chain(reader).min_by_key(|at| self.end(*at))
+    }
+
+    /// Returns whether a read has shown the commit of a transaction before an operation began, or as an audit within it.
+    pub fn was_shown_before(&self, transaction: At, later: At) -> bool {
+        let Some((key, send)) = self.shown_sends[transaction].filter(|_| self.is_transaction(transaction)) else {
+            return false;
+        };
         let partition = &self.partitions[key];
-        partition.audit.as_ref().map(|(audit, _)| *audit).filter(|_| partition.sends[send].is_audited)
+        let proof = self.proof_of(partition, &partition.sends[send]).expect("the record was read");
+        self.is_before(proof, later) || proof == later && self.operations[proof].f == "audit"
     }
 
     /// Returns whether a poll without an answer may have got records, between a time and the end of an operation.

@@ -1,6 +1,6 @@
 //! A consumer gets the records of a partition in their order, and each once, for as long as it keeps that partition. If an
 //! operation does not succeed, the consumer goes back to where it was before. It gets no record of a partition that it has
-//! given up.
+//! given up, or has never got.
 
 use super::{
     findings::Findings,
@@ -42,9 +42,14 @@ pub fn check<'a>(log: &Log<'a>, findings: &mut Findings<'a>) {
         let mut beginning = None;
         for (poll, (_, step)) in (first..).zip(steps) {
             match step {
-                Step::Poll { records, is_subscribed } => {
-                    if let (Some(left), Some(record), true) = (consumer.left, records.first(), is_subscribed) {
-                        accuse_former_owner(log, left, (at, record), findings);
+                Step::Poll { records, is_subscribed, is_foreign } => {
+                    match records.first() {
+                        Some(record) if *is_subscribed && (*is_foreign || consumer.left.is_some()) => {
+                            accuse_stranger(log, consumer.left, (at, record), findings);
+                        }
+                        // Jepsen's checker takes such a history for valid.
+                        Some(_) if *is_foreign => findings.allow("polls_of_a_partition_that_was_not_chosen"),
+                        _ => {}
                     }
                     for record in records {
                         let next = Position { record, poll, is_undone: false };
@@ -81,16 +86,20 @@ pub fn check<'a>(log: &Log<'a>, findings: &mut Findings<'a>) {
     }
 }
 
-fn accuse_former_owner<'a>(log: &Log<'a>, left: At, (at, record): (At, &Polled<'a>), findings: &mut Findings<'a>) {
+/// Accuses a member that has polled a partition which it does not have. `left` is set if it has had it before.
+fn accuse_stranger<'a>(log: &Log<'a>, left: Option<At>, (at, record): (At, &Polled<'a>), findings: &mut Findings<'a>) {
     let Log { history, partition, .. } = *log;
-    // A poll without an answer may have got the partition again.
-    if history.may_hide_records(history.operations[left].call_time, at) {
+    // A poll without an answer may have got the partition.
+    if history.may_hide_records(left.map_or(0, |left| history.operations[left].call_time), at) {
         return findings.allow("polls_of_a_partition_that_was_given_up");
     }
     findings.accuse(partition, Property::TwoOwners, || {
         let (process, offset) = (history.operations[at].process, record.offset);
-        let what = format!("process {process} polled offset {offset} after it had given the partition up");
-        (what, vec![(left, format!("give {} up", partition.name)), partition.shown_read(at, record)])
+        let when =
+            if left.is_some() { "after it had given the partition up" } else { "before it had got the partition" };
+        let mut steps = Vec::from_iter(left.map(|left| (left, format!("give {} up", partition.name))));
+        steps.push(partition.shown_read(at, record));
+        (format!("process {process} polled offset {offset} {when}"), steps)
     });
 }
 

@@ -24,6 +24,8 @@ struct Consumer {
     is_subscribed: bool,
     /// The partitions in which it may have a position.
     held: BTreeSet<usize>,
+    /// The partitions that it has chosen, or has ever reported as assigned. `None` if it may have others.
+    granted: Option<BTreeSet<usize>>,
 }
 
 struct Reader<'a> {
@@ -81,6 +83,7 @@ impl<'a> Reader<'a> {
         // After a failure, it is not known which of the two choices holds.
         consumer.is_subscribed = is_subscribed || operation.outcome != Outcome::Ok && consumer.is_subscribed;
         let left = Vec::from_iter(consumer.held.extract_if(.., |key| !is_unchanged || !chosen.contains(key)));
+        consumer.granted = (!is_subscribed && operation.outcome == Outcome::Ok).then_some(chosen);
         for key in left {
             self.history.partitions[key].steps.push((at, Step::Left));
         }
@@ -175,7 +178,8 @@ impl<'a> Reader<'a> {
             let consumer = self.consumer(at);
             consumer.held.insert(key);
             let is_subscribed = consumer.is_subscribed;
-            self.history.partitions[key].steps.push((at, Step::Poll { records, is_subscribed }));
+            let is_foreign = consumer.granted.as_ref().is_some_and(|granted| !granted.contains(&key));
+            self.history.partitions[key].steps.push((at, Step::Poll { records, is_subscribed, is_foreign }));
         }
         Some(())
     }
@@ -234,6 +238,7 @@ impl<'a> Reader<'a> {
         let consumer = self.consumer(at);
         consumer.is_subscribed = true;
         consumer.held.extend(assigned);
+        consumer.granted = Some(consumer.held.clone());
         self.add_to_each(at, keys, || Step::Assigned { generation })
     }
 

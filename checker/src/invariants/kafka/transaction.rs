@@ -4,16 +4,24 @@ use super::{
     findings::Findings,
     partition::{At, History},
 };
-use crate::{history::Outcome, property::Property};
+use crate::{
+    history::{EventIndex, Outcome},
+    property::Property,
+};
 
 /// A transaction has committed if one of its records was read as committed. It has aborted if the audits lack all of them.
 pub fn decide_fates(history: &mut History<'_>) {
     // For each operation that has sent: whether an audit has looked for each of its records.
     let mut is_audited = vec![None; history.operations.len()];
+    // For each operation: the end of the first read of one of its records.
+    let mut first_reads = vec![EventIndex::MAX; history.operations.len()];
     for (key, partition) in history.partitions.iter().enumerate() {
         for (position, send) in partition.sends.iter().enumerate() {
-            if send.is_audited || send.reader.is_some() && !history.promise.reads_uncommitted {
-                history.shown_sends[send.at].get_or_insert((key, position));
+            if let Some(end) = history.proof_of(partition, send).map(|proof| history.end(proof))
+                && (end < first_reads[send.at] || history.shown_sends[send.at].is_none())
+            {
+                first_reads[send.at] = end;
+                history.shown_sends[send.at] = Some((key, position));
             }
             let has_later_audit = partition.audit.as_ref().is_some_and(|(audit, _)| *audit > send.at);
             *is_audited[send.at].get_or_insert(true) &= has_later_audit;

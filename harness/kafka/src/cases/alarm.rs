@@ -4,7 +4,7 @@ use super::{fault::Role, history::History};
 use crate::adapter::Ability;
 use std::{collections::BTreeSet, fmt};
 use whitewater_model::{
-    checker::{Budget, Checker, Kafka, Record, Verdict, Violation, Witness, property::Property},
+    checker::{Budget, Checker, Kafka, Record, Verdict, Violation, Witness, judge::ALLOWED, property::Property},
     history::{Event, pair},
     verdict::NO_CRASH,
 };
@@ -24,6 +24,8 @@ pub enum Symptom {
     Expelled,
     /// A call of a single producer has failed, without a fault.
     NeedlessError,
+    /// The library has reported neither an offset nor an error for a record.
+    SilentSend,
     Crash,
 }
 
@@ -57,7 +59,7 @@ impl Symptom {
 
     /// Returns whether a client has stopped working.
     pub fn is_standstill(self) -> bool {
-        matches!(self, Symptom::Stall(_) | Symptom::Hang(_) | Symptom::GaveUp | Symptom::Crash)
+        matches!(self, Symptom::Stall(_) | Symptom::Hang(_) | Symptom::GaveUp | Symptom::SilentSend | Symptom::Crash)
     }
 
     /// A member that goes back also copies a record twice, and only its listener lets the checker see the first.
@@ -75,6 +77,7 @@ impl Symptom {
             Symptom::GaveUp => "Same Client Works",
             Symptom::Expelled => "Member Stays",
             Symptom::NeedlessError => "No Needless Error",
+            Symptom::SilentSend => "No Silent Send",
             Symptom::Crash => NO_CRASH,
         }
     }
@@ -105,6 +108,7 @@ impl fmt::Display for Alarm {
                 f.write_str("a member loses its partitions, although it polls and no request fails")?
             }
             Symptom::NeedlessError => f.write_str("a call fails, although no fault has failed a request")?,
+            Symptom::SilentSend => f.write_str("`flush` reports neither an offset nor an error for a record")?,
             Symptom::Crash => f.write_str("the process of the library ends")?,
         }
         if self.detail.is_empty() { Ok(()) } else { write!(f, "; the library last said: {}", self.detail) }
@@ -118,6 +122,8 @@ pub struct Judgement {
     pub events: Vec<Event>,
     /// The reason why it proves less than it should.
     pub doubt: Option<String>,
+    /// The anomalies that the library may have, or that the history cannot tell from correct behaviour.
+    pub allowed: BTreeSet<String>,
 }
 
 /// `are_handovers_clean` says that each member had to commit all its records before it gave a partition back.
@@ -144,5 +150,10 @@ fn judge_events(events: Vec<Event>, abilities: &BTreeSet<Ability>, symptom: fn(&
         };
         Alarm { symptom: symptom(property), detail: violation.summary.clone(), proof }
     });
-    Judgement { alarm, events, doubt: (result.verdict == Verdict::Unknown).then_some(result.summary) }
+    let counted = result.counts.keys().filter_map(|name| name.strip_prefix(ALLOWED));
+    let mut allowed = BTreeSet::from_iter(counted.map(|name| name.replace('_', " ")));
+    if !result.violations.iter().all(|violation| is_promised(&violation)) {
+        allowed.insert("reordered sends".to_owned());
+    }
+    Judgement { alarm, events, allowed, doubt: (result.verdict == Verdict::Unknown).then_some(result.summary) }
 }

@@ -2,7 +2,7 @@
 
 use super::{
     alarm::{Alarm, Goal, Symptom},
-    case::{Scenario, name_of},
+    case::{Habit, Scenario, name_of},
     fault::{Harm, Role},
     history::{OperationId, key},
     proxy::Proxy,
@@ -40,6 +40,8 @@ pub struct Client {
     name: String,
     process: ProcessId,
     proxy: Arc<Proxy>,
+    /// Whether it has to report an assignment before its first record, and has not done so yet.
+    owes_assignment: bool,
 }
 
 #[derive(Deserialize)]
@@ -111,7 +113,8 @@ impl Client {
         let process = scene.history().new_process();
         let proxy = Proxy::new(scene, role, format!("{} (process {process})", name_of(role)));
         let name = format!("{}.{}.{predecessors}", scene.name, name_of(role));
-        Client { scene: Arc::clone(scene), role, predecessors, name, process, proxy }
+        let owes_assignment = scene.has(Ability::Rebalances) && !scene.case.has(Habit::NoListener);
+        Client { scene: Arc::clone(scene), role, predecessors, name, process, proxy, owes_assignment }
     }
 
     /// Opens it, or else a successor.
@@ -303,7 +306,7 @@ impl Client {
     }
 
     /// A library may call its partitions lost if it is closed during a rebalance, so only a poll can show an expulsion.
-    fn record(&self, operation: OperationId, Steps { steps }: Steps, is_poll: bool) -> Polled {
+    fn record(&mut self, operation: OperationId, Steps { steps }: Steps, is_poll: bool) -> Polled {
         let (scene, mut polled, mut recorded) = (&self.scene, Vec::new(), Vec::new());
         for step in steps.unwrap_or_default() {
             let (change, partitions, generation) = match step {
@@ -315,11 +318,16 @@ impl Client {
                         by_key.entry(key(INPUT, partition)).or_default().push(json!([offset, value_of(&value)]));
                         polled.push((partition, offset));
                     }
+                    // Without its assignments, the checker would have to allow each repeat.
+                    if self.owes_assignment && !by_key.is_empty() {
+                        scene.spoil("the adapter declares `rebalances`, but gave records before `assigned`".to_owned());
+                    }
                     recorded.extend((!by_key.is_empty()).then(|| json!(["poll", by_key])));
                     continue;
                 }
             };
             let keys = Vec::from_iter(partitions.iter().map(|partition| key(INPUT, *partition)));
+            self.owes_assignment &= change != Change::Assigned;
             let is_loss = change == Change::Lost && is_poll && !keys.is_empty();
             if is_loss {
                 scene.trace(&self.proxy.label, Importance::Notable, format!("has lost {}", keys.join(" and ")));
@@ -374,7 +382,7 @@ impl Client {
         Ok(())
     }
 
-    pub async fn close(self) -> Result<(), Stop> {
+    pub async fn close(mut self) -> Result<(), Stop> {
         let operation = self.begin("close");
         match self.call::<Steps>("close", json!({})).await? {
             Ok(steps) => _ = self.record(operation, steps, false),

@@ -128,6 +128,11 @@ impl Explorer {
             let detail = format!("; the broker has to offer it, with {SESSION_SETTING}={}", times::SESSION.as_millis());
             omissions.push(Gap::skipped(Topic::NoServerAssignor, &detail));
         }
+        let lacks = |scenario: &&Scenario| scenario.needs().iter().any(|it| !library.abilities.contains(it));
+        let scenarios = Vec::from_iter(Scenario::ALL.iter().filter(lacks).map(name_of));
+        if !scenarios.is_empty() {
+            omissions.push(Gap::skipped(Topic::ScenariosLeftOut { scenarios }, ""));
+        }
         (self.abilities, self.omissions) = (Arc::new(library.abilities), omissions);
         lock(&self.tally).library = library.name;
         Ok(())

@@ -86,6 +86,8 @@ pub struct Report {
     pub alarms: Vec<Alarm>,
     /// The reason why it was not judged in full.
     pub doubt: Option<String>,
+    /// The anomalies that the checker has allowed.
+    pub allowed: BTreeSet<String>,
     pub last_places: Vec<Place>,
     pub trace: Trace,
     pub events: Vec<Event>,
@@ -343,6 +345,7 @@ impl Scene {
             case: Case { fault, ..self.case.clone() },
             alarms,
             doubt,
+            allowed: judged.allowed,
             last_places,
             trace: std::mem::take(&mut lock(&self.trace)),
             events: judged.events,

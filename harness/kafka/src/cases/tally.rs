@@ -29,6 +29,8 @@ pub struct Tally {
     missed: u64,
     /// For each scenario, the number of the cases that were not judged in full, and the first reason.
     spoiled: BTreeMap<Scenario, (u64, String)>,
+    /// For each anomaly that the checker has allowed, the number of its cases.
+    allowed: BTreeMap<String, u64>,
     /// The cases that had not ended in time.
     pub unfinished: u64,
     /// The numbers of the cases that have not begun: those up to the first rank, and all.
@@ -64,6 +66,9 @@ impl Tally {
             }
             (_, true) => self.missed += 1,
             _ => *self.judged.entry(report.case.scenario).or_default() += 1,
+        }
+        for anomaly in &report.allowed {
+            *self.allowed.entry(anomaly.clone()).or_default() += 1;
         }
         for alarm in &report.alarms {
             if !alarm.symptom.depends_on_time() {
@@ -164,7 +169,7 @@ impl Tally {
 
     fn notes(&self) -> Vec<Gap> {
         let mut notes = self.omissions.clone();
-        if let Some([left_of_first_rank, left]) = self.left.filter(|[_, all]| *all > 0) {
+        if let Some([left_of_first_rank, left]) = self.left {
             let topic =
                 Topic::CasesLeft { library: self.library.clone(), judged: self.judged(), left, left_of_first_rank };
             notes.push(Gap::skipped(topic, ""));
@@ -172,6 +177,9 @@ impl Tally {
         if let Some(smallest) = self.failed_controls.iter().min_by_key(|case| case.size()) {
             let controls = self.failed_controls.len() as u64;
             notes.push(Gap::skipped(Topic::FailedControls { controls, smallest: smallest.to_string() }, ""));
+        }
+        if !self.allowed.is_empty() {
+            notes.push(Gap::skipped(Topic::AllowedInCases { anomalies: self.allowed.clone() }, ""));
         }
         if self.missed > 0 {
             notes.push(Gap::skipped(Topic::MissedRequests { cases: self.missed }, ""));
@@ -205,9 +213,9 @@ mod tests {
     };
 
     fn report(scenario: Scenario, alarms: Vec<Alarm>, doubt: Option<&str>) -> Report {
-        let (last_places, trace, events) = Default::default();
+        let (allowed, last_places, trace, events) = Default::default();
         let (case, doubt) = (Case::control(scenario, &[]), doubt.map(str::to_owned));
-        Report { case, has_missed: false, alarms, doubt, last_places, trace, events, has_left_client: false }
+        Report { case, has_missed: false, alarms, doubt, allowed, last_places, trace, events, has_left_client: false }
     }
 
     #[test]
@@ -218,6 +226,14 @@ mod tests {
         assert_eq!(tally.lack().unwrap(), "most small cases of `read` were not judged: a step is malformed");
         tally.add(&run, &report(Scenario::Read, Vec::new(), None));
         assert_eq!(tally.lack(), None);
+    }
+
+    #[test]
+    fn the_verdict_counts_the_cases_with_an_allowed_anomaly() {
+        let (mut tally, plain) = (Tally::default(), report(Scenario::Produce, Vec::new(), None));
+        let doubled = Report { allowed: ["duplicates".to_owned()].into(), ..plain.clone() };
+        [&doubled, &plain, &doubled].into_iter().for_each(|report| tally.add(&RunDir::new("unused"), report));
+        assert_eq!(tally.notes()[0].sentence, "the checker allowed these in small cases: duplicates (2 cases)");
     }
 
     #[test]

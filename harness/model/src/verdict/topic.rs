@@ -7,7 +7,7 @@ use crate::{
     words::{count, plural, role_name},
 };
 use serde::{Deserialize, Serialize};
-use std::fmt;
+use std::{collections::BTreeMap, fmt};
 
 /// Files store the names of the variants and of their fields, so only the sentences may change.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -152,6 +152,13 @@ pub enum Topic {
         failures: u64,
         example: String,
     },
+    /// The number of the small cases with each anomaly.
+    AllowedInCases {
+        anomalies: BTreeMap<String, u64>,
+    },
+    ScenariosLeftOut {
+        scenarios: Vec<String>,
+    },
     StallsUnderNemesis,
     NoTransactions,
     NoServerAssignor,
@@ -289,7 +296,8 @@ impl fmt::Display for Topic {
                     0 => String::new(),
                     number => format!(", {} of them of the first rank", count(*number)),
                 };
-                &format!("{} of {library} ran, and {} are left{of_first_rank}", small_cases(*judged), count(*left))
+                let left = if *left == 0 { "none is".to_owned() } else { plural(*left, "is", "are") };
+                &format!("{} of {library} ran, and {left} left{of_first_rank}", small_cases(*judged))
             }
             Topic::UnjudgedCases { cases } => &format!("{} had no verdict", small_cases(*cases)),
             Topic::MissedRequests { cases } => &format!("the fault of {} hit no request", small_cases(*cases)),
@@ -301,6 +309,14 @@ impl fmt::Display for Topic {
                 "{} of small cases did not repeat alone, such as {example}",
                 plural(*failures, "failure", "failures")
             ),
+            Topic::AllowedInCases { anomalies } => {
+                let named =
+                    anomalies.iter().map(|(name, cases)| format!("{name} ({})", plural(*cases, "case", "cases")));
+                &format!("the checker allowed these in small cases: {}", Vec::from_iter(named).join(", "))
+            }
+            Topic::ScenariosLeftOut { scenarios } => {
+                &format!("the library or the broker lacks an ability for the small cases of {}", scenarios.join(", "))
+            }
             Topic::StallsUnderNemesis => "stalls and errors of small cases under the nemesis were not judged",
             Topic::NoTransactions => "transactions were not tested, because the broker cannot begin one",
             Topic::NoServerAssignor => "the group protocol `consumer` was not tested",

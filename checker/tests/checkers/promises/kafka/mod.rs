@@ -203,6 +203,21 @@ fn a_member_gets_no_record_of_a_partition_that_it_has_given_up() {
 }
 
 #[test]
+fn a_member_gets_no_record_of_a_partition_that_it_has_never_got() {
+    let after = |steps: &str| format!("{steps}\n0 ok poll [[:poll {{7 [[0 :a]]}}]]");
+    assert_after_sends(&after("0 ok poll [[:assigned [8] 1]]"), &["Two Owners"]);
+    for steps in [
+        "0 ok poll [[:assigned [7] 1]]\n0 ok poll [[:assigned [8] 2]]",
+        "0 ok poll [[:assigned [8] 1]]\n0 ok subscribe [7 8]",
+        "0 ok subscribe [8]",
+    ] {
+        assert_after_sends(&after(steps), &[]);
+    }
+    let chosen = history(&after("1 ok send [[:send 7 [0 :a]]]\n0 ok assign [8]"));
+    assert!(judge(Kafka::default(), chosen).summary.ends_with("polls of a partition that was not chosen (1)"));
+}
+
+#[test]
 fn a_committed_offset_beyond_the_last_record_is_counted() {
     let summary = |offset: i64| {
         let polled = "0 ok send [[:send :x [0 :a]]]\n1 ok poll [[:poll {:x [[0 :a]]}]]";
@@ -226,6 +241,9 @@ fn a_commit_may_arrive_late_unless_it_was_sent_once() {
 fn a_consumer_commits_only_what_it_has_polled() {
     let commit = |before: &str| format!("{before}\n0 ok commit [[:commit {{7 5}}]]\n1 ok audit [[:committed {{7 5}}]]");
     assert_after_sends(&commit("0 ok poll [[:poll {7 [[0 :a]]}]]"), &["Committed Offset"]);
+    let unread = |outcome: &str| format!("0 ok poll [[:poll {{7 [[0 :a]]}}]]\n0 {outcome} commit [[:commit {{7 5}}]]");
+    assert_after_sends(&unread("ok"), &["Committed Offset"]);
+    assert_after_sends(&unread("info"), &[]);
     for before in ["", "0 ok poll [[:poll {7 [[0 :a] [2 :b]]}]]", "0 ok poll [[:poll {7 [[0 :a]]}] [:seek [7]]]"] {
         assert_after_sends(&commit(before), &[]);
     }
@@ -250,6 +268,10 @@ fn a_transaction_whose_records_are_there_has_committed_its_offsets() {
     assert_after_sends(&audited(""), &[]);
     let in_one = format!("{copy}\n1 ok audit [[:audit {{8 [[0 :d]]}}] [:committed {{7 nil}}]]");
     assert_after_sends(&in_one, &["Committed Offset"]);
+    let (poll, read) = ("1 ok poll [[:poll {8 [[0 :d]]}]]", "1 ok audit [[:committed {7 nil}]]");
+    assert_after_sends(&format!("{copy}\n{poll}\n{read}"), &["Committed Offset"]);
+    assert_after_sends(&format!("{copy}\n{read}\n{poll}"), &[]);
+    assert_after_sends(&format!("{}\n{poll}\n{read}", copy.replace("txn", "send")), &[]);
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use super::transaction::{self, Ending, Transaction};
 use crate::cases::{
-    alarm::Goal,
+    alarm::{Alarm, Goal, Symptom},
     case::{Habit, Scenario},
     client::Client,
     fault::{Phase, Role},
@@ -62,6 +62,6 @@ async fn send(scene: &Scene, client: &mut Client, partitions: &[i32]) -> Result<
     match [handed, flushed].into_iter().filter_map(Result::err).max_by_key(|failure| failure.then) {
         Some(failure) => client.recover(&failure).await.map(|()| false),
         None if stored.len() == partitions.len() => Ok(true),
-        None => Err(Stop::Spoiled("the adapter's answer to `flush` lacks a record".to_owned())),
+        None => Err(Stop::Alarm(Alarm::new(Symptom::SilentSend, ""))),
     }
 }

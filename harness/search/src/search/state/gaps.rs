@@ -146,10 +146,18 @@ impl Gaps {
         }
     }
 
-    /// Keeps the reasons for which a trial has not judged the user's checks, which their topics lack. It counts no trial.
+    /// Keeps the reasons for which a trial has left out the user's checks or small cases, which their topics lack. It counts no trial.
     pub(in crate::search) fn note_reasons(&mut self, evidence: &Evidence) {
         for gap in &evidence.gaps {
-            if let GapKind::Skipped { topic: topic @ Topic::NotJudged { .. } } = &gap.kind {
+            if let GapKind::Skipped { topic } = &gap.kind
+                && matches!(
+                    topic,
+                    Topic::NotJudged { .. }
+                        | Topic::UnjudgedCases { .. }
+                        | Topic::NoTransactions
+                        | Topic::NoServerAssignor
+                )
+            {
                 self.add_with_sentence(Gap::Skipped { topic: topic.clone() }, 0, gap.sentence.clone());
             }
         }

@@ -33,7 +33,7 @@ impl Signature {
 impl fmt::Display for Signature {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match Vec::from_iter(self.nemeses.iter().map(String::as_str)).split_last() {
-            None => write!(f, "{} without a fault", self.kind),
+            None => write!(f, "{} without a nemesis", self.kind),
             Some((last, [])) => write!(f, "{} under {last}", self.kind),
             Some((last, others)) => write!(f, "{} under {} and {last}", self.kind, others.join(", ")),
         }
