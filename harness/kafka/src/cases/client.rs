@@ -42,6 +42,8 @@ pub struct Client {
     proxy: Arc<Proxy>,
     /// Whether it has to report an assignment before its first record, and has not done so yet.
     owes_assignment: bool,
+    /// Its commit since its last poll, if that would also have succeeded after a rebalance in the background.
+    pub unfenced_commit: Option<OperationId>,
 }
 
 #[derive(Deserialize)]
@@ -114,7 +116,16 @@ impl Client {
         let proxy = Proxy::new(scene, role, format!("{} (process {process})", name_of(role)));
         let name = format!("{}.{}.{predecessors}", scene.name, name_of(role));
         let owes_assignment = scene.has(Ability::Rebalances) && !scene.case.has(Habit::NoListener);
-        Client { scene: Arc::clone(scene), role, predecessors, name, process, proxy, owes_assignment }
+        Client {
+            scene: Arc::clone(scene),
+            role,
+            predecessors,
+            name,
+            process,
+            proxy,
+            owes_assignment,
+            unfenced_commit: None,
+        }
     }
 
     /// Opens it, or else a successor.
@@ -308,6 +319,7 @@ impl Client {
     /// A library may call its partitions lost if it is closed during a rebalance, so only a poll can show an expulsion.
     fn record(&mut self, operation: OperationId, Steps { steps }: Steps, is_poll: bool) -> Polled {
         let (scene, mut polled, mut recorded) = (&self.scene, Vec::new(), Vec::new());
+        let unfenced_commit = self.unfenced_commit.take();
         for step in steps.unwrap_or_default() {
             let (change, partitions, generation) = match step {
                 Step::Change(change, partitions) => (change, partitions, None),
@@ -328,6 +340,9 @@ impl Client {
             };
             let keys = Vec::from_iter(partitions.iter().map(|partition| key(INPUT, *partition)));
             self.owes_assignment &= change != Change::Assigned;
+            if let (Change::Assigned, Some(commit)) = (change, unfenced_commit) {
+                scene.history().put_rebalance_before(commit, &keys);
+            }
             let is_loss = change == Change::Lost && is_poll && !keys.is_empty();
             if is_loss {
                 scene.trace(&self.proxy.label, Importance::Notable, format!("has lost {}", keys.join(" and ")));
@@ -363,6 +378,7 @@ impl Client {
             step.push("info".into());
         }
         self.scene.complete(operation, vec![step.into()]);
+        self.unfenced_commit = Some(operation);
         match answer {
             Ok(_) => Ok(()),
             Err(failure) => self.recover(&failure).await,

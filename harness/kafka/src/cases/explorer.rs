@@ -55,7 +55,7 @@ const GRACE: Duration = Duration::from_secs(12);
 pub const GRACE_UNDER_FAULTS: Duration = PATIENCE.saturating_mul(2);
 /// The number of groups that are repeated at a time. Each group needs a process of the adapter.
 const REPEATS_MAX: usize = 16;
-/// The number of runs with which a stored case is tried. A group has as many, and up to as many again for its other faults.
+/// The number of runs with which a stored case is tried. A group has up to three times as many.
 const COPIES: usize = 3;
 /// The longest time that [`Explorer::finish`] takes on a healthy cluster, if a failure has to be repeated.
 pub const FINISH_TIME: Duration = Duration::from_secs(70);

@@ -99,7 +99,7 @@ impl Group {
 
     /// Returns so many cases, from the smallest to the largest, because a busy machine may have caused some. One kind of fault
     /// may show a bug always, and another one only by a race. So up to as many cases follow, one for each further kind, with
-    /// the most frequent kind first.
+    /// the most frequent kind first. A case that has failed twice is the least likely to have failed by chance, and comes last.
     pub fn sample(&self, count: usize) -> Vec<Case> {
         let cases = Vec::from_iter(self.anchors.iter().map(|anchor| &anchor.case));
         let harm = |case: &Case| case.fault.as_ref().map(|fault| fault.harm.kind());
@@ -111,7 +111,9 @@ impl Group {
                 sample.push(case.clone());
             }
         }
-        sample
+        let twice = cases.chunk_by(|one, other| one == other).filter(|runs| runs.len() > 1).map(|runs| runs[0]);
+        let further = Vec::from_iter(twice.filter(|case| !sample.contains(case)).take(count).cloned());
+        [sample, further].concat()
     }
 }
 
@@ -221,7 +223,7 @@ mod tests {
     use super::{
         super::{
             alarm::Goal,
-            case::Scenario,
+            case::{Habit, Scenario},
             fault::{Fault, Harm, Phase, Place, Role},
         },
         *,
@@ -289,6 +291,17 @@ mod tests {
         let sample = |count| Vec::from_iter(groups[0].sample(count).into_iter().map(|it| it.fault.unwrap().harm));
         assert_eq!(sample(1), [Harm::ResetAfter, Harm::Pause]);
         assert_eq!(sample(2), [Harm::ResetAfter, Harm::Pause, Harm::SlowReply]);
+    }
+
+    #[test]
+    fn a_case_that_has_failed_twice_is_repeated_also_among_those_that_a_busy_machine_has_failed() {
+        let stalled = |habits: &[Habit]| Failed {
+            case: Case::control(Scenario::Consume, habits),
+            alarm: Alarm::new(Symptom::Stall(Goal::Consume(Role::First)), ""),
+        };
+        let (twice, others) = (stalled(&[Habit::ShortPolls]), [stalled(&[]), stalled(&[Habit::ManualCommits])]);
+        let groups = gather(vec![twice.clone(), others[0].clone(), others[1].clone(), twice.clone()]);
+        assert_eq!(groups[0].sample(1), [others[0].case.clone(), twice.case]);
     }
 
     #[test]

@@ -61,6 +61,16 @@ impl History {
         self.operations[id].is_dropped = true;
     }
 
+    /// Notes that a consumer may have got these partitions anew, and have read their offsets, before the commit of this operation.
+    pub fn put_rebalance_before(&mut self, id: OperationId, keys: &[String]) {
+        let steps = self.steps(id);
+        let is_hit = |step: &Value| step[0] == "commit" && keys.iter().any(|key| step[1].get(key).is_some());
+        if let Some(step) = steps.iter_mut().find(|step| is_hit(step)) {
+            *step = json!(["commit", step[1], "info"]);
+            steps.insert(0, json!(["lost", keys]));
+        }
+    }
+
     /// Without `trusts_handovers`, a member that gives a partition back promises nothing about its commits.
     pub fn events(&self, trusts_handovers: bool) -> Vec<Event> {
         let (mut events, mut has_begun) = (Vec::new(), vec![false; self.operations.len()]);
@@ -102,4 +112,32 @@ fn asked(step: &Value) -> Option<Value> {
 
 fn done(step: &Value, trusts_handovers: bool) -> Value {
     if step[0] == "revoked" && !trusts_handovers { json!(["lost", step[1]]) } else { step.clone() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{super::alarm::judge, *};
+    use crate::adapter::Ability;
+
+    #[test]
+    fn a_member_may_repeat_records_if_it_has_joined_again_before_its_commit() {
+        for (f, is_overtaken) in [("txn", false), ("txn", true), ("commit", false), ("commit", true)] {
+            let mut history = History::default();
+            let mut add = |process, f, steps: &[Value]| {
+                let id = history.begin(Duration::ZERO, process, f, steps.to_vec());
+                history.end(Duration::ZERO, id, Outcome::Ok);
+                id
+            };
+            let poll = [json!(["assigned", ["in-0"]]), json!(["poll", {"in-0": [[0, 1]]}])];
+            let commit = [json!(["commit", {"in-0": 1}])];
+            add(0, "send", &[json!(["send", "in-0", [0, 1]])]);
+            add(1, "poll", &poll);
+            let first = add(1, f, &commit);
+            add(1, "poll", &poll);
+            add(1, f, &commit);
+            history.put_rebalance_before(first, &[key("in", if is_overtaken { 0 } else { 1 })]);
+            let judged = judge(&history, &[Ability::Idempotence].into(), false);
+            assert_eq!((judged.alarm.is_none(), judged.doubt), (is_overtaken, None), "{f}");
+        }
+    }
 }

@@ -1,7 +1,7 @@
 //! One transaction, with the handling of errors that the libraries' manuals ask for.
 
 use crate::{
-    adapter::{Failure, Then},
+    adapter::{Ability, Failure, Then},
     cases::{
         client::{Called, Client, Offsets, commit_step},
         history::OperationId,
@@ -42,6 +42,7 @@ pub async fn perform(scene: &Scene, client: &mut Client, planned: Transaction<'_
         result = client.insist("commit", json!({})).await?;
         if result.is_ok() {
             scene.end(operation, Outcome::Ok);
+            client.unfenced_commit = (!scene.has(Ability::Fencing)).then_some(operation);
             return Ok(Ending::AsPlanned);
         }
     }
