@@ -93,7 +93,6 @@ impl Brokers {
         let explorer = command.map(|command| {
             let explorer = Explorer::new(&servers, run, test.seed, command, start_limit);
             let tally = explorer.tally();
-            lock(&tally).has_faults = !test.nemesis.is_empty();
             (explorer.into(), tally)
         });
         let parse = |(number, text): (u32, &String)| match &explorer {
@@ -215,6 +214,12 @@ impl Auditor for Brokers {
 
     fn reproduce(self: Arc<Self>, _: Violation) -> BoxFuture<'static, Result<Option<String>, String>> {
         Box::pin(async { Ok(None) })
+    }
+
+    fn note_fault(&self) {
+        if let Some((_, tally)) = &self.explorer {
+            lock(tally).has_faults = true;
+        }
     }
 
     fn so_far(&self) -> Audit {

@@ -124,7 +124,7 @@ pub struct Database {
     given: Result<Given, String>,
     /// Whether the database for scripts and proofs has been created.
     pub(crate) has_own_database: AtomicBool,
-    has_faults: bool,
+    has_faults: AtomicBool,
     pub(crate) known_crashes: Vec<Vec<String>>,
     journal: Mutex<Journal>,
 }
@@ -153,7 +153,7 @@ impl Database {
             given: Given::of(test, settings.dialect),
             has_own_database: AtomicBool::new(false),
             known_crashes: test.known_crashes.clone(),
-            has_faults: !test.nemesis.is_empty(),
+            has_faults: AtomicBool::new(false),
             journal: Mutex::new(Journal { file: run.statements(), ..Journal::default() }),
             settings,
         }
@@ -303,6 +303,10 @@ impl Auditor for Database {
         })
     }
 
+    fn note_fault(&self) {
+        self.has_faults.store(true, Relaxed);
+    }
+
     fn so_far(&self) -> Audit {
         let mut journal = self.journal();
         journal.flush();
@@ -310,7 +314,7 @@ impl Auditor for Database {
         audit.examined = format!("{} of the table and its indexes", plural(audit.audits, "audit", "audits"));
         let is_given = self.given.as_ref().is_ok_and(|it| it.application.is_some() || !it.cases.is_empty());
         if journal.start.is_some() && (is_given || self.requested.0.iter().any(|entry| entry.has_cases)) {
-            journal.cases.add_to(&mut audit, self.has_faults && !is_given);
+            journal.cases.add_to(&mut audit, self.has_faults.load(Relaxed) && !is_given);
         }
         if let cases @ 1.. = journal.cases.judged() {
             audit.examined = format!("{} and {}", plural(cases, "interleaving", "interleavings"), audit.examined);

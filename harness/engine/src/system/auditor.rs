@@ -24,6 +24,9 @@ pub trait Auditor: Send + Sync {
     /// Sends only the operations of a violation again. If they show it, returns the file with their steps.
     fn reproduce(self: Arc<Self>, violation: Violation) -> BoxFuture<'static, Result<Option<String>, String>>;
 
+    /// Notes that a fault begins. The test cannot tell whether one will, because a simulation learns of its faults only later.
+    fn note_fault(&self);
+
     fn so_far(&self) -> Audit;
 }
 

@@ -201,6 +201,9 @@ impl<'a> NemesisContext<'a> {
             trap = Some(self.await_message(&mut planned, fault).await?);
         }
         activity.begin_fault(self.cluster.now());
+        if let Some(auditor) = self.cluster.system().capabilities().inspector.auditor() {
+            auditor.note_fault();
+        }
         if !planned.kind.needs.starts_programs() {
             self.cluster.note_fault();
         }
